@@ -2,7 +2,7 @@ import { Pool } from 'pg';
 import { type WorkerOf, withPayload, workerPool } from 'rearguard';
 import { lastValueFrom } from 'rxjs';
 import type solver from './count.worker.js';
-import { save } from './save.js';
+import { save } from './save.ts';
 
 const database = new Pool({ connectionString: process.env.BROKER_URL });
 await database.query('CREATE TABLE IF NOT EXISTS progress AS SELECT 0 AS last_id');

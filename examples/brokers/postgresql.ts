@@ -3,7 +3,7 @@ import { Pool } from 'pg';
 import { drainOnSignals, type WorkerOf, withPayload, workerPool } from 'rearguard';
 import { lastValueFrom } from 'rxjs';
 import type solver from './count.worker.js';
-import { save } from './save.js';
+import { save } from './save.ts';
 
 type Row = { id: number; json: string };
 

@@ -2,7 +2,7 @@ import { type ConsumeMessage, connect } from 'amqplib';
 import { drainOnSignals, type WorkerOf, withPayload, workerPool } from 'rearguard';
 import { lastValueFrom, Observable } from 'rxjs';
 import type solver from './count.worker.js';
-import { save } from './save.js';
+import { save } from './save.ts';
 
 const lost = new AbortController();
 const fail = (error?: Error) => lost.abort(error);

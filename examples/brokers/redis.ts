@@ -3,7 +3,7 @@ import { Redis } from 'ioredis';
 import { drainOnSignals, type WorkerOf, withPayload, workerPool } from 'rearguard';
 import { lastValueFrom } from 'rxjs';
 import type solver from './count.worker.js';
-import { save } from './save.js';
+import { save } from './save.ts';
 
 /** Added with `XADD texts * json '{"id":1,"text":"two words"}'`. */
 type Entry = [id: string, fields: ['json', string]];

@@ -1,6 +1,6 @@
 // The worker file. It compresses one file per task.
 import { exposeSolver } from 'rearguard/worker';
-import { compress } from './compress.js';
+import { compress } from './compress.ts';
 
 export default exposeSolver((path: string, { taskId, attempt }) => {
   // This kills the worker thread in the middle of the first task. Remove the line in your own program.

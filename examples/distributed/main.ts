@@ -7,7 +7,7 @@ import prettyBytes from 'pretty-bytes';
 import { mapAsync, pullFrom, solveWith } from 'rearguard';
 import { remote } from 'rearguard/nats';
 import { groupBy, mergeMap, reduce } from 'rxjs';
-import { LocalFleet } from './local-fleet.js';
+import { LocalFleet } from './local-fleet.ts';
 
 const name = 'compress';
 
@@ -15,7 +15,7 @@ const name = 'compress';
 function compress(paths: string[], connection: string, signal: AbortSignal) {
   return pullFrom(paths).pipe(
     mapAsync((path) => readFile(path), { concurrency: 4 }),
-    solveWith(remote<typeof import('./compress.worker.js')>({ connection, name }), { signal }),
+    solveWith(remote<typeof import('./compress.worker.ts')>({ connection, name }), { signal }),
     groupBy(({ consumer }) => consumer),
     mergeMap((results$) =>
       results$.pipe(

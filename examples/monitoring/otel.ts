@@ -1,7 +1,7 @@
 import { trace } from '@opentelemetry/api';
 import { createPool, type WorkerOf } from 'rearguard';
 import { instrument } from 'rearguard/otel';
-import { startTracing } from './start-tracing.js';
+import { startTracing } from './start-tracing.ts';
 import type solver from './traced.worker.js';
 
 const provider = startTracing();

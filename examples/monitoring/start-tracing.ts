@@ -2,7 +2,7 @@ import { context, propagation, trace } from '@opentelemetry/api';
 import { AsyncLocalStorageContextManager } from '@opentelemetry/context-async-hooks';
 import { W3CTraceContextPropagator } from '@opentelemetry/core';
 import { BatchSpanProcessor, TracerProvider } from '@opentelemetry/sdk-trace';
-import { exporter } from './span-exporter.js';
+import { exporter } from './span-exporter.ts';
 
 export function startTracing() {
   const provider = new TracerProvider({ spanProcessors: [new BatchSpanProcessor({ exporter })] });

@@ -1,4 +1,4 @@
-import './console-to-stderr.js';
+import './console-to-stderr.ts';
 import { exposeSolver } from 'rearguard/worker';
 
 export default exposeSolver((text: string) => {

@@ -1,7 +1,7 @@
 import { trace } from '@opentelemetry/api';
 import { traced } from 'rearguard/otel';
 import { exposeSolver } from 'rearguard/worker';
-import { startTracing } from './start-tracing.js';
+import { startTracing } from './start-tracing.ts';
 
 // Each thread needs its own SDK. Give it the same exporter as on the main thread.
 const provider = startTracing();

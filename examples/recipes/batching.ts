@@ -1,5 +1,5 @@
 import { mapAsync, pullFrom } from 'rearguard';
-import { insertInBatches } from './insert-in-batches.js';
+import { insertInBatches } from './insert-in-batches.ts';
 
 function* rows() {
   for (let id = 0; id < 1000; id++) yield { id, name: id === 142 ? '' : `user ${id}` };

@@ -1,4 +1,4 @@
 import { exposeSolver } from 'rearguard/worker';
-import { cleanChunk } from './clean-orders.js';
+import { cleanChunk } from './clean-orders.ts';
 
 export default exposeSolver(cleanChunk);

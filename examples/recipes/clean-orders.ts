@@ -1,5 +1,5 @@
 import { createHash } from 'node:crypto';
-import { type Line, splitLines } from './chunks.js';
+import { type Line, splitLines } from './chunks.ts';
 
 /** A number with more digits may have been rounded by `JSON.parse`, or be rounded in a division. */
 function checkInteger(name: string, value: number): void {

@@ -2,8 +2,8 @@ import { randomUUID } from 'node:crypto';
 import { batch, pullFrom, saveWith, solveWith, type WorkerOf } from 'rearguard';
 import { lastValueFrom, reduce } from 'rxjs';
 import type solver from './csv.worker.js';
-import { openOrders } from './orders-sqlite.js';
-import { readCsv } from './read-csv.js';
+import { openOrders } from './orders-sqlite.ts';
+import { readCsv } from './read-csv.ts';
 
 const worker: WorkerOf<typeof solver> = new URL('./csv.worker.js', import.meta.url);
 const [path = 'orders.csv', database = 'orders.db'] = process.argv.slice(2);

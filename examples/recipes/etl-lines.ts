@@ -1,6 +1,6 @@
 import { mapAsync, pullFrom, solveWith, type WorkerOf } from 'rearguard';
 import { bufferCount, filter, lastValueFrom, reduce } from 'rxjs';
-import { lines, openInput, openOutput } from './chunks.js';
+import { lines, openInput, openOutput } from './chunks.ts';
 import type solver from './order.worker.js';
 
 const worker: WorkerOf<typeof solver> = new URL('./order.worker.js', import.meta.url);

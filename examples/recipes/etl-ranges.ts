@@ -1,7 +1,7 @@
 import { mapAsync, pullFrom, solveWith, type WorkerOf } from 'rearguard';
 import { lastValueFrom, reduce } from 'rxjs';
-import { openOutput } from './chunks.js';
-import { pieces, statPlainFile } from './pieces.js';
+import { openOutput } from './chunks.ts';
+import { pieces, statPlainFile } from './pieces.ts';
 import type solver from './range.worker.js';
 
 const worker: WorkerOf<typeof solver> = new URL('./range.worker.js', import.meta.url);

@@ -2,8 +2,8 @@ import { type FileHandle, realpath } from 'node:fs/promises';
 import { pullFrom, saveWith, solveWith, type WorkerOf } from 'rearguard';
 import { fileJournal } from 'rearguard/journal';
 import { lastValueFrom, reduce } from 'rxjs';
-import { checkOutput, openOutput } from './chunks.js';
-import { type Piece, pieces, statPlainFile } from './pieces.js';
+import { checkOutput, openOutput } from './chunks.ts';
+import { type Piece, pieces, statPlainFile } from './pieces.ts';
 import type solver from './range.worker.js';
 
 const RANGE_BYTES = 1024 * 1024;

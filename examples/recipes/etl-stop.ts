@@ -9,7 +9,7 @@ import {
 } from 'rearguard';
 import { lastValueFrom, reduce } from 'rxjs';
 import type solver from './chunk.worker.js';
-import { chunks, openInput, openOutput } from './chunks.js';
+import { chunks, openInput, openOutput } from './chunks.ts';
 
 const worker: WorkerOf<typeof solver> = new URL('./chunk.worker.js', import.meta.url);
 const [inputPath = 'orders.ndjson', outputPath = 'clean.ndjson'] = process.argv.slice(2);

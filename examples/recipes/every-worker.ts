@@ -1,4 +1,4 @@
-import { poolFor, pools } from './pools.js';
+import { poolFor, pools } from './pools.ts';
 
 for (const user of ['ada', 'alan', 'linus']) await poolFor(user).solver('visit').run(user);
 

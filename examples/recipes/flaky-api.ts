@@ -1,7 +1,7 @@
 import { type WorkerOf, workerPool } from 'rearguard';
 import { lastValueFrom, toArray } from 'rxjs';
 import type solver from './fetch.worker.js';
-import { flakyServer } from './flaky-server.js';
+import { flakyServer } from './flaky-server.ts';
 
 const api = await flakyServer();
 

@@ -1,4 +1,4 @@
 import { exposeSolver } from 'rearguard/worker';
-import { cleanOrder } from './clean-orders.js';
+import { cleanOrder } from './clean-orders.ts';
 
 export default exposeSolver(cleanOrder);

@@ -1,5 +1,5 @@
 import { exposeSolver } from 'rearguard/worker';
-import { cleanChunk } from './clean-orders.js';
-import { type Piece, readPiece } from './pieces.js';
+import { cleanChunk } from './clean-orders.ts';
+import { type Piece, readPiece } from './pieces.ts';
 
 export default exposeSolver(async (piece: Piece) => cleanChunk(await readPiece(piece)));

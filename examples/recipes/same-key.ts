@@ -1,4 +1,4 @@
-import { poolFor, pools } from './pools.js';
+import { poolFor, pools } from './pools.ts';
 
 const visit = (user: string) => poolFor(user).solver('visit').run(user);
 

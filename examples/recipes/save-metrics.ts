@@ -1,7 +1,7 @@
 import { MeterProvider, PeriodicExportingMetricReader } from '@opentelemetry/sdk-metrics';
 import { mapAsync, pullFrom, solveWith, type WorkerOf } from 'rearguard';
 import { lastValueFrom } from 'rxjs';
-import { exporter } from './metric-exporter.js';
+import { exporter } from './metric-exporter.ts';
 import type solver from './primes.worker.js';
 
 const worker: WorkerOf<typeof solver> = new URL('./primes.worker.js', import.meta.url);

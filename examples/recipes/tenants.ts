@@ -1,7 +1,7 @@
 import { batch, createPool, mapAsync, pullFrom, solveWith, type WorkerOf } from 'rearguard';
 import { lastValueFrom, mergeMap, Subject } from 'rxjs';
 import type solver from './primes.worker.js';
-import { nextTask, printUnsaved, save, type Tenant } from './tenant-database.js';
+import { nextTask, printUnsaved, save, type Tenant } from './tenant-database.ts';
 
 const worker: WorkerOf<typeof solver> = new URL('./primes.worker.js', import.meta.url);
 const pool = createPool(worker, { queueCapacity: 200 });

@@ -2,7 +2,7 @@ import type { DeadLetter } from 'rearguard';
 import { inlineWorker } from 'rearguard/testing';
 import { TestScheduler } from 'rxjs/testing';
 import { expect, it } from 'vitest';
-import { type Order, pricedLots } from './prices.js';
+import { type Order, pricedLots } from './prices.ts';
 
 const orders = { a: { id: 1, items: 3 }, b: { id: 2, items: 5 }, c: { id: 3, items: 0 } };
 const failOnDeadLetter = (letter: DeadLetter<Order>): never => expect.unreachable(letter.error.message);

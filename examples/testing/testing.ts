@@ -2,7 +2,7 @@ import assert from 'node:assert/strict';
 import { TaskError, workerPool } from 'rearguard';
 import { inlineWorker } from 'rearguard/testing';
 import { lastValueFrom, toArray } from 'rxjs';
-import words from './words.worker.js';
+import words from './words.worker.ts';
 
 // The real solver from the worker file, but without a thread.
 const counts$ = workerPool({ scheduler: ['one', 'two words'], worker: words });

@@ -1,6 +1,6 @@
 import { createPool } from 'rearguard';
 import { expect, it } from 'vitest';
-import solver from './words.worker.js';
+import solver from './words.worker.ts';
 
 it('counts words', async () => {
   const pool = createPool(solver);

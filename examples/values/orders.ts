@@ -1,6 +1,6 @@
 import { ObjectId } from 'bson';
 import { createPool } from 'rearguard';
-import { serializer } from './orders.serializer.js';
+import { serializer } from './orders.serializer.ts';
 
 const pool = createPool(new URL('./orders.worker.js', import.meta.url), { size: 1, serializer });
 console.log(await pool.run(new ObjectId('65a1b2c3d4e5f60718293acb')));

@@ -1,5 +1,5 @@
 import { exposeSolver } from 'rearguard/worker';
-import { type Divide, loadDivider } from './divider.js';
+import { type Divide, loadDivider } from './divider.ts';
 
 let divide: Divide;
 
