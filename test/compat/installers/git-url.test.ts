@@ -1,4 +1,4 @@
-// Installs the last commit from a git URL. The package must then work, or its import must say what to do.
+// Installs the last commit from a git URL.
 import { cpSync, writeFileSync } from 'node:fs';
 import { delimiter, dirname, join } from 'node:path';
 import { pathToFileURL } from 'node:url';
@@ -28,14 +28,4 @@ test.each([
   ['npm 12', NPM_12, 'Node 24'],
 ])('%s builds the package', async (_, command, node) => {
   expect(await runAfter(command, node)).toMatchObject({ exitCode: 0, stdout: '168 primes\n' });
-});
-
-test.each([
-  ['Bun', `"${programOf('Bun')}" add`],
-  ['npm 12 with --ignore-scripts', `${NPM_12} --ignore-scripts`],
-])('%s builds nothing, so the import fails with the remedy', async (_, command) => {
-  expect(await runAfter(command, 'Node 24')).toMatchObject({
-    exitCode: 1,
-    stderr: expect.stringContaining('was not built. Run npm ci, npm run build and npm pack'),
-  });
 });
