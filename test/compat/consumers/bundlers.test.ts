@@ -185,13 +185,13 @@ describe.each(['webpack', 'rspack'])('a .js URL of a TypeScript worker in %s', (
 
 describe.each(['webpack', 'rspack'])('a publicPath in %s', (folder) => {
   it.each([
-    ['/', 'node20'],
+    ['/', 'node26'],
     ['https://cdn.example/assets/', 'browserslist:node 20'],
   ])('of %s does not hide the worker from the target %s, and still applies to a page', async (publicPath, target) => {
     const built = await buildAlone(home, `with-plugin/${folder}`, alone, (app) => {
       const config = join(app, `${folder}.config.js`);
       const changed = readFileSync(config, 'utf8')
-        .replace("'node20'", `'${target}'`)
+        .replace("'node26'", `'${target}'`)
         .replace("resolve('dist/commonjs')", `$&, publicPath: '${publicPath}'`)
         // The page finds its worker only through the public path.
         .replace(

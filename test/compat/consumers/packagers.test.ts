@@ -12,10 +12,9 @@ import {
   writeFileSync,
 } from 'node:fs';
 import { tmpdir } from 'node:os';
-import { basename, dirname, join } from 'node:path';
+import { basename, join } from 'node:path';
 import { fileURLToPath } from 'node:url';
 import { afterAll, beforeAll, describe, expect, it } from 'vitest';
-import { LINUX_NODES } from '../../support/node-versions.mjs';
 import { ROOT } from '../../support/programs.js';
 import { RUNTIMES } from '../../support/runtimes.mjs';
 import { installPackage, uninstallPackage } from '../package/install-package.js';
@@ -39,12 +38,6 @@ afterAll(() => {
   rmSync(alone, { recursive: true, force: true });
 });
 
-/** A single executable is a copy of Node, so it cannot be made from conda-forge's builds, which load a shared library. */
-const SELF_CONTAINED_NODES = [
-  process.execPath,
-  ...LINUX_NODES.flatMap(({ variable, path }) => (process.env[variable] ? path : [])),
-];
-
 /** Runs an executable without the folder in which it was built. */
 async function runAlone(app: string): Promise<string> {
   const program = join(alone, basename(app));
@@ -55,10 +48,9 @@ async function runAlone(app: string): Promise<string> {
 
 // Most of the time is spent in single-threaded programs.
 describe.concurrent('a pool runs', () => {
-  it.each(SELF_CONTAINED_NODES)('in a single executable of %s', async (node) => {
+  it('in a single executable of Node', async () => {
     const app = copyExample(home, 'single-executable');
-    const script = (await run(node, ['--help'], app)).includes('--build-sea') ? 'build.sh' : 'build-with-postject.sh';
-    await run('sh', ['-ec', `PATH="${dirname(node)}:$PATH"\n. ./${script}`], app);
+    await run('sh', ['-e', 'build.sh'], app);
     expect(await runAlone(app)).toBe('4 9');
   });
 
@@ -115,7 +107,7 @@ describe.concurrent('a pool runs', () => {
     const calls = `const { handler } = require('./handler.js');
     handler({ numbers: [2, 3] }).then(async (squares) => console.log(squares, await handler({ numbers: [4] })));`;
     const readOnly = ['--permission', '--allow-fs-read=*', '--allow-worker'];
-    expect(await run(nodeOf('Node 26'), [...readOnly, '--eval', calls], folder)).toBe('[ 4, 9 ] [ 16 ]');
+    expect(await run(nodeOf('Node'), [...readOnly, '--eval', calls], folder)).toBe('[ 4, 9 ] [ 16 ]');
   });
 
   it.each([
@@ -132,8 +124,7 @@ describe.concurrent('a pool runs', () => {
 
   it('under tsx', async () => {
     const app = copyExample(home, 'tsx');
-    expect(await runWith('Node 26', 'tsx main.ts', app)).toBe('4 9');
-    expect(await runWith('Node 20', 'tsx main.ts', app)).toBe('4 9');
+    expect(await runWith('Node', 'tsx main.ts', app)).toBe('4 9');
   });
 
   it('when only the traced dependencies and the worker file are copied', async () => {
@@ -149,12 +140,12 @@ describe.concurrent('a pool runs', () => {
     for (const file of ['worker-pool.cjs', 'solve.worker.mjs']) {
       cpSync(join(ROOT, 'test/compat/package/consumer', file), join(home, file));
     }
-    const files = await runWith('Node 20', 'nft print worker-pool.cjs', home);
+    const files = await runWith('Node', 'nft print worker-pool.cjs', home);
     const folder = join(alone, 'needed-by-commonjs');
     for (const file of files.split('\n').filter((line) => /^\S+\.\w+$/.test(line))) {
       cpSync(join(home, file), join(folder, file));
     }
-    expect(await runWith('Node 20', 'node worker-pool.cjs', folder)).toBe('1 4 9');
+    expect(await runWith('Node', 'node worker-pool.cjs', folder)).toBe('1 4 9');
   });
 
   it.each([
@@ -168,19 +159,19 @@ describe.concurrent('a pool runs', () => {
     Promise.all(calls).then((squares) => console.log(...squares));`;
     writeFileSync(join(home, main), program);
     writeFileSync(join(home, worker), `${type === 'mjs' ? 'export default' : 'module.exports ='} (n) => n * n;`);
-    const files = await runWith('Node 20', `nft print ${main}`, home);
+    const files = await runWith('Node', `nft print ${main}`, home);
     const folder = join(alone, `traced-${type}`);
     for (const file of [worker, ...files.split('\n').filter((line) => /^\S+\.\w+$/.test(line))]) {
       cpSync(join(home, file), join(folder, file));
     }
-    expect(await runWith('Node 20', `node ${main}`, folder)).toBe('9 9');
+    expect(await runWith('Node', `node ${main}`, folder)).toBe('9 9');
   });
 
   it('when installed with pnpm', async () => {
     const project = makeProject(home, join(alone, 'pnpm'));
     await run('pnpm', ['install', '--prefer-offline', '--no-frozen-lockfile'], project);
     const command = 'echo 3 | node_modules/.bin/rearguard run square.worker.js';
-    expect(await runWith('Node 20', command, project)).toBe('9');
+    expect(await runWith('Node', command, project)).toBe('9');
     expect(await run(process.execPath, ['main.js'], project)).toBe('4 9');
   });
 
@@ -190,11 +181,11 @@ describe.concurrent('a pool runs', () => {
     expect(await run('yarn', ['node', 'main.js'], project)).toBe('4 9');
 
     cpSync(join(ROOT, 'test/compat/package/consumer'), project, { recursive: true });
-    expect(await runWith('Node 20', 'yarn node worker-pool.cjs', project)).toBe('1 4 9');
+    expect(await runWith('Node', 'yarn node worker-pool.cjs', project)).toBe('1 4 9');
     for (const node of ['yarn node', 'node --require ./.pnp.cjs']) {
       const withoutFlags = `solve.worker.mjs '${JSON.stringify({ env: {}, execArgv: [] })}'`;
       for (const args of ['solve.worker.cjs', 'plain.worker.cjs', withoutFlags]) {
-        expect(await runWith('Node 20', `${node} mixed-formats.mjs require ${args}`, project)).toBe('9\n9');
+        expect(await runWith('Node', `${node} mixed-formats.mjs require ${args}`, project)).toBe('9\n9');
       }
     }
   });
@@ -205,7 +196,7 @@ it('docs/guides/bundling.md has the table: `npm run test:release -- --project co
     (JSON.parse(readFileSync(join(ROOT, folder, 'package.json'), 'utf8')) as { version: string }).version;
   const tools = 'test/compat/consumers/node_modules';
   const ways = [
-    { name: 'Single executable with Node 20, 22, 24 or 26', example: 'single-executable' },
+    { name: 'Single executable with Node', example: 'single-executable' },
     { name: `Single executable with Bun ${version(`${tools}/@oven/bun-linux-x64`)}`, example: 'bun' },
     { name: `AWS Lambda or similar, with esbuild ${version('node_modules/esbuild')}`, example: 'lambda' },
     { name: `tsup ${version(`${tools}/tsup`)}`, example: 'tsup' },

@@ -5,7 +5,6 @@ import { freePorts } from '../../support/nats/nats-server.mjs';
 import { type Running, start, temporaryFolder } from '../../support/programs.js';
 import { prepareApp } from './app-copies.mjs';
 import { ask, type EntryPoint } from './entry-points.js';
-import { NODE } from './node-for-servers.js';
 
 /** How the server of a framework is built and run. Commands are files in `node_modules` with arguments. */
 export interface ServerApp {
@@ -116,7 +115,7 @@ function addProbe(sources: string): void {
 const threadsIn = (answer: string): number => Number(answer.match(/threads (\d+)/)?.[1]);
 
 const run = (folder: string, [file = '', ...args]: readonly string[], settings?: Record<string, string>): Running =>
-  start(NODE, [file, ...args], folder, {
+  start(process.execPath, [file, ...args], folder, {
     ASTRO_TELEMETRY_DISABLED: '1',
     NEXT_TELEMETRY_DISABLED: '1',
     NUXT_TELEMETRY_DISABLED: '1',

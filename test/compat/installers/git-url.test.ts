@@ -24,8 +24,8 @@ async function runAfter(command: string, node: string) {
 }
 
 test.each([
-  ['Yarn 1', `node "${TOOLS}/yarn/bin/yarn.js" add --registry "$(npm config get registry)"`, 'Node 20'],
-  ['npm 12', NPM_12, 'Node 24'],
+  ['Yarn 1', `node "${TOOLS}/yarn/bin/yarn.js" add --registry "$(npm config get registry)"`, 'Node'],
+  ['npm 12', NPM_12, 'Node'],
 ])('%s builds the package', async (_, command, node) => {
   expect(await runAfter(command, node)).toMatchObject({ exitCode: 0, stdout: '168 primes\n' });
 });

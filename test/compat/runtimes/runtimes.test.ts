@@ -44,12 +44,8 @@ function runOf(runtime: string, part: Part): Promise<Run> {
   return run;
 }
 
-/** Worker processes are slow to start, so they are tested only in the oldest and newest versions of Node. */
-const partsOf = (runtime: string): Part[] =>
-  ['Node 22', 'Node 24'].includes(runtime) ? withThreads : [...withThreads, ...withProcesses];
-
 describe.concurrent.each(RUNTIMES.map(({ name }) => name))('%s', (runtime) => {
-  describe.concurrent.each(partsOf(runtime))('$file, isolation: $isolation', (part) => {
+  describe.concurrent.each([...withThreads, ...withProcesses])('$file, isolation: $isolation', (part) => {
     let run: Run;
     beforeAll(async () => {
       run = await runOf(runtime, part);

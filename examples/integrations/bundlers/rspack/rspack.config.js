@@ -6,14 +6,14 @@ export default [
     output: { path: resolve('dist/page') },
   },
   {
-    target: 'node20',
+    target: 'node26',
     entry: './node/main-with-worker.js',
     output: { path: resolve('dist/module'), module: true },
     // Otherwise Rspack puts what the worker imports into a second file, which the worker then cannot load.
     optimization: { splitChunks: false },
   },
   {
-    target: 'node20',
+    target: 'node26',
     entry: './node/main-with-worker.js',
     output: { path: resolve('dist/commonjs') },
   },

@@ -10,7 +10,7 @@ export default [
   },
   {
     mode: 'production',
-    target: 'node20',
+    target: 'node26',
     entry: './node/main-with-worker.js',
     output: { path: resolve('dist/module'), module: true },
     experiments: { outputModule: true },
@@ -18,7 +18,7 @@ export default [
   },
   {
     mode: 'production',
-    target: 'node20',
+    target: 'node26',
     entry: './node/main-with-worker.js',
     output: { path: resolve('dist/commonjs') },
     optimization: { minimize: false },

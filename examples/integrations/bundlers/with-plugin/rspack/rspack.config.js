@@ -5,5 +5,5 @@ const plugins = [bundleWorkers.rspack()];
 
 export default [
   { entry: './page/main.js', output: { path: resolve('dist/page') }, plugins },
-  { target: 'node20', entry: './node/main.js', output: { path: resolve('dist/commonjs') }, plugins },
+  { target: 'node26', entry: './node/main.js', output: { path: resolve('dist/commonjs') }, plugins },
 ];

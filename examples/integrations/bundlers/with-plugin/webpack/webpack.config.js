@@ -14,7 +14,7 @@ export default [
   },
   {
     mode: 'production',
-    target: 'node20',
+    target: 'node26',
     entry: './node/main.js',
     output: { path: resolve('dist/commonjs') },
     optimization: { minimize: false },
