@@ -16,7 +16,6 @@ import { UP_FD } from '../platform/node/descriptors.js';
 import { toBytes } from '../platform/node/framing.js';
 import { LOAD_REQUEST, LOADER, type Loader, type LoadRequest } from '../platform/node/load-request.js';
 import { removeThreadsJsListeners } from '../platform/node/load-threads.js';
-import { markExiting } from '../platform/node/marks.js';
 import type { ExposeCall } from '../platform/types.js';
 import { type Envelope, type NoSolverReason, SLOW_START_MS } from '../protocol/handshake.js';
 import type { Solve } from '../protocol/solver-types.js';
@@ -63,8 +62,6 @@ const calls: Candidate[] = [];
 const hasCallForRole = (): boolean => calls.some((call) => call.role === role);
 const loader: Loader = { url, isRuntimeImported: false, onCall };
 Reflect.set(process, LOADER, loader);
-// Inspecting a thread that is exiting can abort the process, so the pool has to know when the exit begins.
-if (!isMainThread) process.prependListener('exit', markExiting);
 
 /** Receives every call of `exposeSolver` or the like in this worker, and begins, rejects, ignores or collects it. */
 function onCall(call: Candidate): void {

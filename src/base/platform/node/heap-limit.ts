@@ -1,27 +1,12 @@
-// Enforces the heap limit of a worker thread, which it measures through Node's inspector. If V8 enforced the limit, one
-// worker could abort the whole process.
+// Enforces the heap limit of a worker thread. If V8 enforced the limit, one worker could abort the whole process.
 //
-// So V8 gets a much higher limit (`backstopMb`), and the main thread polls the worker's heap and terminates it when it
-// exceeds the real one (`watchHeap`). The inspector is used because it answers even during a synchronous task.
+// So V8 gets a much higher limit (`backstopMb`), and the pool's thread polls the worker's heap and terminates it when
+// it exceeds the real one (`watchHeap`). Node answers these polls even during a synchronous task.
 
-import type { Session } from 'node:inspector';
 import type { Worker } from 'node:worker_threads';
 import { clearInterval, setInterval } from '../../../utils/timers.js';
-import { tryOr } from '../../../utils/try-or.js';
-import type { ThreadOptions } from '../types.js';
-import { type ThreadMark, unlessExiting } from './marks.js';
 import { loadV8, MIB } from './runtime.js';
 import { warnOnce } from './warnings.js';
-
-/** Sends a command of the Chrome DevTools Protocol to a worker. Resolves with its result. */
-export type SendCommand = <R>(method: string, params?: object) => Promise<R>;
-
-/** A connection of Node's inspector to all workers of the process, also to those that start later. */
-export interface InspectorConnection {
-  /** Returns undefined if the worker has not begun to run, or has ended. */
-  sendTo(threadId: number): SendCommand | undefined;
-  close(): void;
-}
 
 /** Interval between heap measurements of a busy worker, in ms. */
 const CHECK_MS = 100;
@@ -33,33 +18,25 @@ const PEAK_FACTOR = 3;
  * Calls `onExceeded`, which must terminate the worker, if that uses more than `limitMb` MiB of heap, not counting
  * garbage. It reads the heap ten times a second while the worker runs, even during a synchronous task. If the heap
  * seems too large, it lets the worker collect its garbage and reads again.
- *
- * The watch ends when the worker begins to end, because inspecting it from then on can abort the process.
  */
-export function watchHeap(
-  worker: Worker,
-  mark: ThreadMark,
-  inspector: InspectorConnection,
-  limitMb: number,
-  onExceeded: (usedMb: number) => void,
-): void {
+export function watchHeap(worker: Worker, limitMb: number, onExceeded: (usedMb: number) => void): void {
   /** Garbage is collected only above this size, so that a worker close to its limit can still work. */
   let collectAboveMb = limitMb;
   let last = worker.performance.eventLoopUtilization();
   let isReading = false;
-  const send: SendCommand = <R>(method: string, params?: object) => {
-    const request = () => inspector.sendTo(worker.threadId)?.<R>(method, params);
-    const reply = isWatching ? unlessExiting(mark, request) : undefined;
-    return reply ?? Promise.reject(new Error('the worker is not running'));
-  };
+  const usedMb = async (): Promise<number> => (await worker.getHeapStatistics()).used_heap_size / MIB;
   const check = async (): Promise<void> => {
-    if ((await usedMb(send)) <= collectAboveMb) return;
-    const liveMb = await collectedMb(send);
+    if ((await usedMb()) <= collectAboveMb) return;
+    // The end of a heap profile is the only call that collects the garbage of another thread. No profile can start
+    // while a profiler runs in the worker, so then there is an allowance for garbage.
+    const profile = await worker.startHeapProfile({ forceGC: true, sampleInterval: 2 ** 30 }).catch(() => undefined);
+    await profile?.stop();
+    const liveMb = await usedMb();
     // If the excess was only garbage, let the heap grow by at least half the limit before forcing another collection.
-    if (liveMb <= limitMb) collectAboveMb = Math.max(limitMb, liveMb + limitMb / 2);
-    else if (isWatching) onExceeded(liveMb);
+    if (liveMb <= (profile ? limitMb : 2 * limitMb + MAX_YOUNG_MB))
+      collectAboveMb = Math.max(limitMb, liveMb + limitMb / 2);
+    else onExceeded(liveMb);
   };
-  let isWatching = true;
   const timer = setInterval(() => {
     const { active, idle } = worker.performance.eventLoopUtilization();
     // A worker that has only been idle since the last check is not woken. An unchanged `active` does not prove that,
@@ -73,16 +50,9 @@ export function watchHeap(
     };
     check().then(next, next);
   }, CHECK_MS).unref();
-  const end = (): void => {
-    isWatching = false;
-    clearInterval(timer);
-  };
-  worker.on('exit', end);
-  // The watch must end whoever terminates the worker. Other code can get hold of it through `process.on('worker')`.
-  worker.terminate = () => {
-    end();
-    return Object.getPrototypeOf(worker).terminate.call(worker);
-  };
+  worker.on('exit', () => clearInterval(timer));
+  // The calls above and this one reject if the worker has ended.
+  worker.on('online', () => warnOfLowerLimit(worker, limitMb).catch(() => undefined));
 }
 
 /**
@@ -95,12 +65,10 @@ export function watchHeap(
 export const backstopMb = (limitMb: number): number => (PEAK_FACTOR + 1) * limitMb + 1024;
 
 /** Warns if V8 gives a worker so little memory that it can end the whole process before `watchHeap` sees it. */
-export function warnOfLowerLimit(
-  { resourceLimits }: Pick<ThreadOptions, 'resourceLimits'>,
-  actualMb: number | undefined,
-): void {
-  const limitMb = resourceLimits?.maxOldGenerationSizeMb;
-  if (limitMb === undefined || actualMb === undefined || actualMb >= PEAK_FACTOR * limitMb) return;
+async function warnOfLowerLimit(worker: Worker, limitMb: number): Promise<void> {
+  const youngMb = worker.resourceLimits?.maxYoungGenerationSizeMb ?? 0;
+  const actualMb = (await worker.getHeapStatistics()).heap_size_limit / MIB - youngMb;
+  if (actualMb >= PEAK_FACTOR * limitMb) return;
   warnOnce(
     'REARGUARD_MEMORY_LIMIT_TOO_HIGH',
     () =>
@@ -132,50 +100,6 @@ export function liftHeapFlags(): () => void {
   };
 }
 
-let sharedInspector: { readonly connection: InspectorConnection; users: number } | undefined;
-
-/**
- * Returns the connection that all callers share, and opens it if there is none. The last one that closes it disconnects
- * the inspector.
- *
- * Keep it open as long as workers may end. Node can crash if a worker ends at the moment when a connection opens. Node
- * also attaches each connection to all workers, so the cost of a connection for each worker would grow with the square
- * of their number.
- *
- * @returns undefined if this process cannot inspect its workers: see `openInspector`.
- */
-export function shareInspector(): InspectorConnection | undefined {
-  if (!sharedInspector) {
-    const connection = openInspector();
-    if (!connection) return undefined;
-    sharedInspector = { connection, users: 0 };
-  }
-  const own = sharedInspector;
-  own.users++;
-  return {
-    ...own.connection,
-    close() {
-      if (--own.users > 0) return;
-      sharedInspector = undefined;
-      own.connection.close();
-    },
-  };
-}
-
-/** Heap in use after a full garbage collection. */
-async function collectedMb(send: SendCommand): Promise<number> {
-  // `HeapProfiler.collectGarbage` waits until the worker is idle, but a heap profile begins with a collection at once.
-  await send('HeapProfiler.startSampling', { samplingInterval: 2 ** 30 });
-  await send('HeapProfiler.stopSampling');
-  return usedMb(send);
-}
-
-/** Heap in use, with garbage. */
-async function usedMb(send: SendCommand): Promise<number> {
-  const { usedSize } = await send<{ usedSize: number }>('Runtime.getHeapUsage');
-  return usedSize / MIB;
-}
-
 /** V8 flags that override the `resourceLimits` of a worker. */
 const HEAP_FLAGS = /--max[-_](old[-_]space|heap)[-_]size[= ](\d+)/g;
 
@@ -195,76 +119,4 @@ function liftGivenFlags(): () => void {
   return () => {
     for (const [flag, size] of flags) setFlagsFromString(`${flag}=${size}`);
   };
-}
-
-interface InspectorReply {
-  readonly id: number;
-  readonly result: never;
-  readonly error?: { readonly message: string };
-}
-
-interface AttachedWorker {
-  readonly threadId: number;
-  readonly send: SendCommand;
-  readonly replies: Map<number, (reply: InspectorReply) => void>;
-}
-
-/**
- * Opens a connection.
- *
- * @returns undefined if this process cannot inspect its workers. Bun and Deno cannot, and Node with `--permission`
- *   needs `--allow-inspector`. Only the main thread can.
- */
-function openInspector(): InspectorConnection | undefined {
-  const session = tryOr(openSession);
-  if (!session) return undefined;
-  // The `NodeWorker` domain tunnels commands to each worker as JSON, in a session of its own. A reply has the id of its
-  // command.
-  const workers = new Map<string, AttachedWorker>();
-  let lastId = 0;
-  session.on('NodeWorker.receivedMessageFromWorker', ({ params: { sessionId, message } }) => {
-    const reply = JSON.parse(message) as InspectorReply;
-    const replies = workers.get(sessionId)?.replies;
-    replies?.get(reply.id)?.(reply);
-    replies?.delete(reply.id);
-  });
-  session.on('NodeWorker.attachedToWorker', ({ params: { sessionId, workerInfo } }) => {
-    const replies: AttachedWorker['replies'] = new Map();
-    workers.set(sessionId, {
-      // In Node 20 to 26, only the title has the thread's id. See test/upstream/inspector-worker-id-is-no-thread-id.sh.
-      threadId: Number(/^\[worker (\d+)\]/.exec(workerInfo.title)?.[1]),
-      replies,
-      send: (method, params) => {
-        const id = ++lastId;
-        const message = JSON.stringify({ id, method, params });
-        return new Promise((resolve, reject) => {
-          replies.set(id, ({ result, error }) => (error ? reject(new Error(error.message)) : resolve(result)));
-          session.post('NodeWorker.sendMessageToWorker', { sessionId, message }, (error) => {
-            if (error) reject(error);
-          });
-        });
-      },
-    });
-  });
-  session.on('NodeWorker.detachedFromWorker', ({ params: { sessionId } }) => workers.delete(sessionId));
-  // Only Node responds to this command, and it does so synchronously.
-  let isEnabled = false;
-  session.post('NodeWorker.enable', { waitForDebuggerOnStart: false }, (error) => {
-    isEnabled = !error;
-  });
-  if (!isEnabled) {
-    session.disconnect();
-    return undefined;
-  }
-  return {
-    sendTo: (threadId) => [...workers.values()].find((worker) => worker.threadId === threadId)?.send,
-    close: () => session.disconnect(),
-  };
-}
-
-/** @throws Error: the inspector is missing, as it is in some runtimes, and in Node with certain flags. */
-function openSession(): Session {
-  const session = new (process.getBuiltinModule('node:inspector').Session)();
-  session.connect();
-  return session;
 }

@@ -8,35 +8,11 @@ export const THREAD_MARK = 'rearguard';
 
 /**
  * Shared memory with the id of a thread that a pool started; 0 until the id is known. Threads started by that thread
- * inherit the mark, but the id does not match theirs. The second cell is a lock: see `unlessExiting`.
+ * inherit the mark, but the id does not match theirs.
  */
 export type ThreadMark = Int32Array;
 
-export const newThreadMark = (): ThreadMark => new Int32Array(new SharedArrayBuffer(2 * Int32Array.BYTES_PER_ELEMENT));
-
-const INSPECTED = 1;
-const EXITING = 2;
-
-/**
- * Runs `inspect` unless the thread has begun to exit, when a command of the inspector can abort the process. Each side
- * sets its bit in the lock before it looks at the other's, so an exit that begins meanwhile waits for `inspect`.
- */
-export function unlessExiting<R>(mark: ThreadMark, inspect: () => R): R | undefined {
-  try {
-    return Atomics.or(mark, 1, INSPECTED) & EXITING ? undefined : inspect();
-  } finally {
-    Atomics.and(mark, 1, ~INSPECTED);
-    Atomics.notify(mark, 1);
-  }
-}
-
-/** The thread's side of `unlessExiting`. Idempotent. */
-export function markExiting(): void {
-  if (!hasOwnMark()) return;
-  const mark = getEnvironmentData(THREAD_MARK) as ThreadMark;
-  Atomics.or(mark, 1, EXITING);
-  Atomics.wait(mark, 1, EXITING | INSPECTED, MAX_WAIT_MS);
-}
+export const newThreadMark = (): ThreadMark => new Int32Array(new SharedArrayBuffer(Int32Array.BYTES_PER_ELEMENT));
 
 /** Writes the thread id into a mark and wakes the thread that waits for it. */
 export function signMark(mark: ThreadMark, id: number): void {

@@ -7,7 +7,6 @@ import { tryOr } from '../../../utils/try-or.js';
 import { encodeErrorFor } from '../../protocol/errors.js';
 import type { Envelope } from '../../protocol/handshake.js';
 import { forEachMember } from '../../serialization/object-graph.js';
-import { markExiting } from './marks.js';
 import { isNode } from './runtime.js';
 
 // Read at load, because a solver may install fake timers, or a shim for browsers in place of `process`.
@@ -54,9 +53,6 @@ export function reportFatalErrors(post: (notice: Envelope) => void, remote?: 'an
   const { emit } = process;
   process.emit = function (this: NodeJS.Process, ...event: [string, unknown]) {
     const [name, error] = event;
-    // `watchHeap` must stop inspecting a thread that exits. The loader has a listener for that, but it may have been
-    // removed or run after others, and a bundle may have no loader.
-    if (name === 'exit') markExiting();
     if (name === 'unhandledRejection') rejected = { reason: error };
     const isUncaught = name === 'uncaughtException' || name === 'uncaughtExceptionMonitor';
     // Node's repetition runs outside any callback, so its async id is 0. That tells it from the application throwing

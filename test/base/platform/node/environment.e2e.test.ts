@@ -97,7 +97,7 @@ describe('the environment of a worker', () => {
   });
 
   it.each([
-    ['thread', /REARGUARD_MEMORY_LIMIT_IN_THREAD.*inside a worker thread, where it cannot enforce resourceLimits/],
+    ['thread', /^$/],
     ['process', /^$/],
   ])('with isolation %s, a pool in a worker thread reports what it cannot do', async (ISOLATION, warning) => {
     expect(await start('node', [path('pool-in-thread.mjs')], ROOT, { ISOLATION }).ended).toEqual({
