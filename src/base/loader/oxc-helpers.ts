@@ -1,4 +1,4 @@
-// The helper functions that Oxc's output needs for decorators and `using`. It imports them from `@oxc-project/runtime`,
+// The helper functions that Oxc's output needs for decorators. It imports them from `@oxc-project/runtime`,
 // a package that projects do not install, because Vite takes it from a copy inside Rolldown.
 
 /**

@@ -1,7 +1,7 @@
 // Worker files in TypeScript: which tool compiles them for the main thread, so that a worker can set up the same one,
 // and which files a path may stand for.
 
-import { isAbsolute } from 'node:path';
+import { fileURLToPath } from 'node:url';
 import { isTsNodeCommand, parseFlags } from '../platform/node/flags.js';
 import { isNode } from '../platform/node/runtime.js';
 import type { TestRunner, TsNode, Tsx, TypeScriptTool } from '../platform/node/typescript-tool.js';
@@ -17,11 +17,7 @@ export function detectTool(file: URL, execArgv: readonly string[] = process.exec
   // For a JavaScript file, the only tool that counts is tsx, if the worker's flags or NODE_OPTIONS ask for it.
   if (!isTypeScript(file.pathname)) return detectTsx(file, execArgv);
   // A TypeScript file needs a compiler, so the flags of this thread count too, even if the worker has its own.
-  const tool = detectTsx(file, [...execArgv, ...process.execArgv]) ?? detectTsNode(file) ?? detectTestRunner(file);
-  // If the main file is TypeScript and runs without a tool, Node strips its types. The tool `node` tells the worker to
-  // rely on Node too, instead of falling back to an installed ts-node.
-  const isMainStripped = Reflect.get(process.features, 'typescript') && isTypeScript(process.argv[1] ?? '');
-  return tool ?? (isMainStripped ? { name: 'node' } : undefined);
+  return detectTsx(file, [...execArgv, ...process.execArgv]) ?? detectTsNode(file) ?? detectTestRunner(file);
 }
 
 export const isTypeScript = (path: string): boolean => /\.([cm]?ts|tsx)$/.test(path);
@@ -43,9 +39,11 @@ function detectTsx(file: URL, execArgv: readonly string[]): Tsx | undefined {
     .map((word) => word.replace(/^--import=/, ''))
     .find((word) => TSX.test(word));
   if (!specifier) return undefined;
-  // The worker resolves tsx starting at `from`. If the flag gives a path, the worker must use that copy of tsx. If it
-  // gives only the package name, the search starts at the worker file.
-  return { name: 'tsx', from: isAbsolute(specifier) || specifier.startsWith('file:') ? specifier : file.href };
+  return {
+    name: 'tsx',
+    from: file.href,
+    specifier: specifier.startsWith('file:') ? fileURLToPath(specifier) : specifier,
+  };
 }
 
 interface TsNodeService {

@@ -103,10 +103,6 @@ export const loadHints: LoadHints | undefined = {
   forError(error) {
     const { name, message } = (error ?? {}) as { name?: unknown; message?: unknown };
     if (name === 'SyntaxError') return ', or a file that it imports: `node --check` shows the line';
-    // The file is TypeScript, and nothing compiles it.
-    if (/^Unknown file extension "\.[cm]?ts"/.test(String(message))) {
-      return ': compile it, run node with --import tsx, or use Node 22.18 or later';
-    }
     // threads.js throws this in a worker process, unless the loader could give it a port: see `portInProcess`.
     if (message === 'expose() called in the master thread.') {
       return (

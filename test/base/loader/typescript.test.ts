@@ -7,11 +7,11 @@ import { createPool, type PoolOptions } from 'rearguard';
 import { afterEach, describe, expect, it, onTestFinished, vi } from 'vitest';
 import { importFile } from '../../../src/base/loader/import-file.js';
 import { alternativePaths, detectTool } from '../../../src/base/loader/typescript.js';
-import { findCompiler, initialize, load, resolve } from '../../../src/base/loader/typescript-hooks.js';
+import { findCompiler, loaderOf, resolverOf } from '../../../src/base/loader/typescript-hooks.js';
 import { inheritedFlags } from '../../../src/base/platform/node/environment.js';
 import { expectNothingLeftBehind } from '../../support/leaks.js';
 import { fixture, typedFixture } from '../../support/pools.js';
-import { ROOT, start, temporaryFolder } from '../../support/programs.js';
+import { temporaryFolder } from '../../support/programs.js';
 
 describe('TypeScript tools', () => {
   const worker = new URL('../../fixtures/typescript/double.worker.ts', import.meta.url);
@@ -35,7 +35,7 @@ describe('TypeScript tools', () => {
   describe('the TypeScript tool of the main thread', () => {
     it('is the copy of tsx that the flags name', () => {
       const from = 'file:///cache/node_modules/tsx/dist/loader.mjs';
-      expect(detectTool(worker, [`--import=${from}`])).toEqual({ name: 'tsx', from });
+      expect(detectTool(worker, [`--import=${from}`])).toMatchObject({ name: 'tsx', specifier: fileURLToPath(from) });
     });
 
     it('is ts-node with the same project, but without type checks', () => {
@@ -65,12 +65,13 @@ describe('TypeScript tools', () => {
       ['./missing.js', './missing.js'],
       ['rxjs', 'rxjs'],
     ])('resolve %s as %s', (specifier, expected) => {
-      expect(resolve(specifier, { parentURL: worker.href } as never, (url) => ({ url }))).toEqual({ url: expected });
+      expect(resolverOf(runner)(specifier, { parentURL: worker.href } as never, (url) => ({ url }))).toEqual({
+        url: expected,
+      });
     });
 
     it('remove the types', async () => {
-      initialize(runner);
-      const { source } = await load(worker.href, {} as never, vi.fn());
+      const { source } = loaderOf(runner, findCompiler(runner)?.load())(worker.href, {} as never, vi.fn());
       expect(source).toContain('exposeSolver');
       expect(source).not.toContain(': number');
     });
@@ -213,37 +214,5 @@ describe('TypeScript workers', () => {
   it('prefers the source to a compiled file next to it under tsx, as an import does', () => {
     const main = fileURLToPath(fixture('typescript/outdated/main.ts'));
     expect(execFileSync(process.execPath, ['--import', 'tsx', main], { encoding: 'utf8' })).toBe('source source\n');
-  });
-});
-
-describe('a project that has ts-node installed', () => {
-  /** Where Node cannot strip types, nothing loads the file. */
-  const BY_NODE = Reflect.get(process.features, 'typescript') ? 'compiled by Node' : 'Unknown file extension';
-
-  it.each([
-    ['main.mjs', 'commonjs', 'worker.ts', 'compiled by ts-node'],
-    ['main.mjs', 'module', 'worker.cts', 'compiled by ts-node'],
-    ['main.mjs', 'module', 'worker.ts', BY_NODE],
-    ['main.mts', 'commonjs', 'worker.ts', BY_NODE],
-  ])('with %s and the type %s, %s gives "%s"', async (main, type, worker, expected) => {
-    const folder = temporaryFolder();
-    const isModule = type === 'module' && worker === 'worker.ts';
-    const files = {
-      'package.json': JSON.stringify({ type }),
-      'node_modules/ts-node/register/transpile-only.js': `
-        require.extensions['.ts'] = require.extensions['.cts'] = (module, file) =>
-          module._compile("module.exports = () => 'compiled by ts-node'", file);`,
-      [`src/${worker}`]: `${isModule ? 'export default' : 'module.exports ='} (): string => 'compiled by Node';`,
-      [main]: `
-        import { workerPool } from 'rearguard';
-        workerPool({ scheduler: [1], size: 1, worker: new URL('src/${worker}', import.meta.url) }).subscribe(console.log);`,
-    };
-    for (const [name, text] of Object.entries(files)) {
-      mkdirSync(dirname(join(folder, name)), { recursive: true });
-      writeFileSync(join(folder, name), text);
-    }
-    symlinkSync(ROOT, join(folder, 'node_modules/rearguard'), 'junction');
-    const { stdout, stderr } = await start('node', [main], folder).ended;
-    expect(stdout || stderr).toContain(expected);
   });
 });

@@ -44,14 +44,3 @@ export interface ReadableState {
   /** The amount of buffered data. */
   readonly length?: number;
 }
-
-/** The class `Module` of `node:module`. */
-export interface ModuleClassInternals {
-  /** Resolves the argument of `require` to a path. */
-  _resolveFilename(specifier: string, parent: NodeJS.Module | undefined, ...rest: unknown[]): string;
-}
-
-export interface ModuleInternals extends NodeJS.Module {
-  /** Runs `source` as the code of this CommonJS module. */
-  _compile(source: string, path: string): unknown;
-}

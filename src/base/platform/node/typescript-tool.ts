@@ -1,12 +1,13 @@
 // Describes the tool that compiles TypeScript, so that a worker can use the same one as the main thread.
 
 /** The tool that compiles TypeScript for the main thread. Workers do not inherit it, so it is sent to them as JSON. */
-export type TypeScriptTool = Tsx | TsNode | TestRunner | { readonly name: 'node' };
+export type TypeScriptTool = Tsx | TsNode | TestRunner;
 
 export interface Tsx {
   readonly name: 'tsx';
-  /** A file from which the package can be resolved. `npx` installs it outside the project. */
   readonly from: string;
+  /** The name or path in the flag. `npx` installs tsx outside the project. */
+  readonly specifier: string;
 }
 
 export interface TsNode {
