@@ -1,9 +1,9 @@
 // Transfer lists: the wrappers that attach one to a value, and posting a message with one.
 
+import { DEVELOPMENT } from '#development';
 import { SERVER } from '#server';
 import type { TransferList } from '../../task.js';
 import { isObject } from '../../utils/is-object.js';
-import { tryOr } from '../../utils/try-or.js';
 
 // piscina and tinypool use global symbols, so their markers can be recognized without importing them.
 const PISCINA = /* @__PURE__ */ Symbol.for('Piscina.transferable');
@@ -91,9 +91,8 @@ export interface TransferPort {
 type WarnOnce = (code: string, message: () => string) => void;
 
 /**
- * Posts a frame and transfers the objects of its transfer list. A buffer that cannot be transferred is copied instead,
- * with a warning. Which buffers these are differs between runtimes and versions: examples are `zlib` results and
- * WebAssembly memory.
+ * Posts a frame and transfers the objects of its transfer list. If a buffer cannot be transferred, such as WebAssembly
+ * memory, the buffers are copied instead, with a warning.
  *
  * @throws DOMException: `DataCloneError`, if the frame cannot be cloned, or if a buffer was already transferred.
  */
@@ -107,40 +106,27 @@ export function postWithTransfer(
     port.postMessage(frame);
     return;
   }
-  assertTransferable(transfer);
+  if (SERVER) assertTransferable(transfer);
   try {
     port.postMessage(frame, transfer);
   } catch (error) {
-    // Try again without the buffers that cannot be transferred. That is futile if there are none, because the error
-    // then has another cause, or if the failed call has detached one of the others.
-    const transferables = transfer.filter(canTransfer);
-    if (transferables.length === transfer.length || transferables.some(isDetachedBuffer)) throw error;
-    port.postMessage(frame, transferables);
-  }
-  // A transferred buffer is empty now. Any other was copied: by the second call, or by Node 20, which does not throw.
-  const copied = transfer.find((item) => item instanceof ArrayBuffer && item.byteLength > 0) as ArrayBuffer | undefined;
-  if (copied) {
-    warnOnce(
-      'REARGUARD_BUFFER_NOT_TRANSFERRED',
-      () =>
-        `A buffer of ${copied.byteLength} bytes cannot be transferred, because something else owns its memory, ` +
-        'such as WebAssembly. Its data is copied instead, which is slower. Take it off the transfer list to ' +
-        'accept the copy.',
-    );
+    // The error does not say which item is at fault, so try again with all buffers off the list. That is futile if
+    // there are none, or if one is detached: by a mistake of the caller or, in Deno, by the failed call.
+    const rest = transfer.filter((item) => !(item instanceof ArrayBuffer));
+    if (rest.length === transfer.length || transfer.some(isDetachedBuffer)) throw error;
+    port.postMessage(frame, rest);
+    if (DEVELOPMENT) warnOnce('REARGUARD_BUFFER_NOT_TRANSFERRED', () => NOT_TRANSFERRED);
   }
 }
+
+const NOT_TRANSFERRED =
+  'A buffer cannot be transferred, because something else owns its memory, such as WebAssembly. Its data is copied ' +
+  'instead, which is slower. Take it off the transfer list to accept the copy.';
 
 /** Clones a message and detaches its transferred objects, as posting it through a port would. */
 export function detach<M>(message: M, transferred: TransferList = []): M {
   if ((typeof message === 'string' || ArrayBuffer.isView(message)) && transferred.length === 0) return message;
   return structuredClone(message, { transfer: [...transferred] as never });
-}
-
-/** An empty buffer has the same length, so the test is to create a view, which throws only if it is detached. */
-export function isDetached(buffer: ArrayBuffer): boolean {
-  if (buffer.byteLength !== 0) return false;
-  const view = tryOr(() => new Uint8Array(buffer));
-  return view === undefined;
 }
 
 /** `move` of these libraries keeps the value, and one or several objects to transfer, under two global symbols. */
@@ -171,43 +157,4 @@ function assertTransferable(transfer: TransferList): void {
   throw new DOMException(`item ${at} of the transfer list ${what}`, 'DataCloneError');
 }
 
-const isDetachedBuffer = (item: object): boolean => item instanceof ArrayBuffer && isDetached(item);
-
-const WAS_READ = new Error('the value was read');
-/** A value that cannot be cloned, and that tells whether cloning got that far. */
-const UNREADABLE = {
-  get value(): never {
-    throw WAS_READ;
-  },
-};
-
-/**
- * Tests whether a buffer is transferable without detaching it. This relies on the transfer list being validated before
- * the value is read.
- */
-function canTransfer(item: object): boolean {
-  if (!(item instanceof ArrayBuffer)) return true;
-  // Where a failed clone detaches its buffers, the test itself would destroy this one.
-  if (!keepsBuffers()) return false;
-  try {
-    structuredClone(UNREADABLE, { transfer: [item] });
-    return true;
-  } catch (error) {
-    return error === WAS_READ;
-  }
-}
-
-let areBuffersKept: boolean | undefined;
-
-/**
- * Whether buffers survive a message that cannot be sent. In Deno 2.9.6 they are lost. See
- * test/upstream/deno-failed-clone-empties-buffers.sh.
- */
-function keepsBuffers(): boolean {
-  if (areBuffersKept !== undefined) return areBuffersKept;
-  const buffer = new ArrayBuffer(1);
-  // Make a clone fail, and see whether the buffer still has its byte.
-  tryOr(() => structuredClone(UNREADABLE, { transfer: [buffer] }));
-  areBuffersKept = buffer.byteLength === 1;
-  return areBuffersKept;
-}
+const isDetachedBuffer = (item: object): boolean => item instanceof ArrayBuffer && item.detached;
