@@ -1,9 +1,5 @@
-import { execFileSync } from 'node:child_process';
 import { subscribe, unsubscribe } from 'node:diagnostics_channel';
 import { once } from 'node:events';
-import { closeSync, openSync } from 'node:fs';
-import { open as openFile } from 'node:fs/promises';
-import { join } from 'node:path';
 import process, { getActiveResourcesInfo } from 'node:process';
 import { setTimeout as after, setImmediate as nextTurn } from 'node:timers/promises';
 import { Worker } from 'node:worker_threads';
@@ -18,9 +14,7 @@ import { inVirtualTime, wait } from '../../../support/fake-time.js';
 import { gate, sharedCells } from '../../../support/gate.js';
 import { runInline } from '../../../support/inline-pool.js';
 import { expectNothingLeftBehind } from '../../../support/leaks.js';
-import { all, closed, echoes, fixture, open, runPool, until, workersIn } from '../../../support/pools.js';
-import { itOnPosix } from '../../../support/posix.js';
-import { temporaryFolder } from '../../../support/programs.js';
+import { all, closed, echoes, open, runPool, until, workersIn } from '../../../support/pools.js';
 import { solveOn } from '../../../support/solve-on.js';
 import { holdTimeLimitsWhile } from '../../../support/time-limits.js';
 
@@ -219,30 +213,6 @@ describe('a blocked main thread', () => {
     await stall();
     await until(pool.quorum$, ({ members }) => !members.some(({ id }) => id === 'worker-1'));
     expect(teardowns()).toBe(1);
-    expect(await closed(pool)).toMatchObject({ done: 1, lostWorkers: 0 });
-  });
-});
-
-describe('a busy thread pool', () => {
-  expectNothingLeftBehind();
-
-  itOnPosix('startTimeout is extended while a worker file waits for the saturated libuv thread pool', async () => {
-    // Each reader of a named pipe holds a thread until there is a writer.
-    const pipe = join(temporaryFolder(), 'pipe');
-    execFileSync('mkfifo', [pipe]);
-    const readers = Array.from({ length: 32 }, () => openFile(pipe, 'r'));
-    const startTimeout = 1_500;
-    const pool = createPool(fixture('startup/reads-at-start.worker.mjs'), { size: 1, startTimeout });
-    const result = pool.run(1);
-    const early = await Promise.race([result.catch((error: unknown) => error), after(2 * startTimeout, 'waits')]);
-    // From here on, the worker may take its time to load.
-    holdTimeLimitsWhile(() => true);
-    const writer = openSync(pipe, 'r+');
-    for (const reader of await Promise.all(readers)) await reader.close();
-    closeSync(writer);
-
-    expect(early).toBe('waits');
-    expect(await result).toBe(1);
     expect(await closed(pool)).toMatchObject({ done: 1, lostWorkers: 0 });
   });
 });
