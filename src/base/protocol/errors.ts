@@ -166,8 +166,8 @@ export function builtIn(name: string): Error | undefined {
 function encodePart(value: unknown, add: AddPart, copy: CopyValue): EncodedPart {
   if (isError(value)) return encodeErrorPart(value, add, copy);
   try {
-    // A thrown value that is not an error is sent as it is, unless nothing of it would arrive: Node 20 clones a
-    // `Response`, which has no own keys, as `{}`.
+    // A thrown value that is not an error is sent as it is, unless nothing of it would arrive: an instance
+    // with only private fields is cloned as `{}`.
     const loss = findCloneLoss(value, undefined, { limit: 1, ignoresClasses: true });
     if (!loss || Object.keys(value as object).length > 0) return { kind: 'value', value: copy(value) };
   } catch {

@@ -10,7 +10,7 @@ import { describeValue } from '../../utils/describe.js';
 import { isObject } from '../../utils/is-object.js';
 import { tryOr } from '../../utils/try-or.js';
 import { binaryBytes } from './byte-size.js';
-import { describeClass, isPlain, kindOf, objectTagOf, ownValue } from './object-graph.js';
+import { describeClass, isPlain, kindOf, ownValue } from './object-graph.js';
 
 /** A part that cloning would change or cannot copy, with the path to it from the value that is sent. */
 interface CloneFault {
@@ -271,16 +271,13 @@ function checkSymbolKeys(value: object): CloneFault | undefined {
  */
 function checkOpaque(value: object, tag: string): CloneFault | undefined {
   // A trial clone tells which. Binary data and media are exempt, because their copy would be large and might have to be
-  // closed. A `File` is tried nevertheless, because Node 20 and 22 clone it as a `Blob`.
-  if (tag in globalThis && tag !== 'File' && binaryBytes(value) !== undefined) return undefined;
+  // closed.
+  if (tag in globalThis && binaryBytes(value) !== undefined) return undefined;
   // Deno 2.9.6 refuses a `Headers` or a `URL` only if it is cloned by itself, as here. Inside another value, it arrives
   // empty. See test/upstream/deno-clones-inner-headers-empty.sh.
   const copy = tryOr(() => structuredClone(value));
   if (!copy) return faultOf(`is ${describeClass(value)}, which cannot be cloned`);
-  if (isPlain(copy)) return faultOf(`is ${describeClass(value)}, which arrives as an empty object`);
-  return objectTagOf(copy) === tag
-    ? undefined
-    : faultOf(`is ${describeClass(value)}, which arrives as ${describeClass(copy)}`);
+  return isPlain(copy) ? faultOf(`is ${describeClass(value)}, which arrives as an empty object`) : undefined;
 }
 
 const faultOf = (what: string): CloneFault => ({ what, steps: [] });

@@ -1,4 +1,4 @@
-// Recognizes an instance that keeps its data where structured clone cannot see it, as a `URL` does in Node 20.
+// Recognizes an instance that keeps its data where structured clone cannot see it, as in private fields.
 
 import { isObject } from '../../utils/is-object.js';
 import { tryOr } from '../../utils/try-or.js';

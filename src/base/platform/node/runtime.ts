@@ -89,9 +89,6 @@ const IN_SINGLE_EXECUTABLE =
   "isolation: 'process' does not work in a single executable, which would start itself again: use threads, " +
   'or run the program with node';
 
-/** Node 20 only knows the second. */
-const PERMISSION_FLAGS = ['--permission', '--experimental-permission'];
-
 /** Returns the reason why this runtime does not support an option value, or undefined if it does. */
 export function unsupportedReason(option: RuntimeOption, value: unknown): string | undefined {
   if (option === 'isolation') return value === 'process' && isSingleExecutable() ? IN_SINGLE_EXECUTABLE : undefined;
@@ -100,5 +97,5 @@ export function unsupportedReason(option: RuntimeOption, value: unknown): string
   if (deno) return UNSUPPORTED_IN_DENO[option];
   // Under Node's permission model, which adds `process.permission`, `execArgv` must not free workers from it.
   if (option !== 'execArgv' || !('permission' in process)) return undefined;
-  return PERMISSION_FLAGS.some((flag) => (value as string[]).includes(flag)) ? undefined : WITHOUT_PERMISSIONS;
+  return (value as string[]).includes('--permission') ? undefined : WITHOUT_PERMISSIONS;
 }

@@ -7,11 +7,6 @@ import { tryOr } from '../../../utils/try-or.js';
 import { encodeErrorFor } from '../../protocol/errors.js';
 import type { Envelope } from '../../protocol/handshake.js';
 import { forEachMember } from '../../serialization/object-graph.js';
-import { isNode } from './runtime.js';
-
-// Read at load, because a solver may install fake timers, or a shim for browsers in place of `process`.
-const { nextTick } = process;
-const IS_NODE = isNode();
 
 /** The reason of the last unhandled rejection. It is wrapped because it can be `undefined`. */
 let rejected: { readonly reason: unknown } | undefined;
@@ -38,34 +33,16 @@ export function ignoreErrorsOfTimers(): void {
 }
 
 /**
- * Sends uncaught errors to the pool, and works around two faults of Node:
- *
- * - Its own report loses details. A rejection without an error is reduced to a short text. A `DOMException` arrives as
- *   `{}` in Node 20, and without its name and message from Node 22. See
- *   test/upstream/worker-error-event-empties-domexception.sh.
- * - Without its startup snapshot, Node 20.20, 22.22 and 24.16 (not 26.10) emit an error again after a listener in a
- *   thread has handled it. That repetition is dropped. See test/upstream/worker-reports-uncaught-error-twice.sh.
+ * Sends uncaught errors to the pool, because Node's own report loses details. A rejection without an error is reduced
+ * to a short text, and a `DOMException` arrives without its name and message. See
+ * test/upstream/worker-error-event-empties-domexception.sh.
  */
 export function reportFatalErrors(post: (notice: Envelope) => void, remote?: 'another process'): void {
-  /** The error that a listener has handled in this tick, if any. It is a list because `undefined` can be thrown. */
-  let handled: unknown[] = [];
   // A listener would mark the rejection as handled, so `emit` is wrapped instead.
   const { emit } = process;
   process.emit = function (this: NodeJS.Process, ...event: [string, unknown]) {
-    const [name, error] = event;
-    if (name === 'unhandledRejection') rejected = { reason: error };
-    const isUncaught = name === 'uncaughtException' || name === 'uncaughtExceptionMonitor';
-    // Node's repetition runs outside any callback, so its async id is 0. That tells it from the application throwing
-    // the same error again.
-    if (isUncaught && handled.includes(error) && !process.getBuiltinModule('node:async_hooks').executionAsyncId()) {
-      return true;
-    }
-    const hasListener: boolean = Reflect.apply(emit, this, event);
-    if (name === 'uncaughtException' && hasListener && !isMainThread && IS_NODE) {
-      handled = [error];
-      nextTick(() => handled.pop());
-    }
-    return hasListener;
+    if (event[0] === 'unhandledRejection') rejected = { reason: event[1] };
+    return Reflect.apply(emit, this, event);
   } as typeof emit;
   // On an unhandled rejection, Bun 1.5.0 calls neither `emit` nor the listeners for uncaught errors. So it is thrown,
   // unless the application listens for rejections too.
