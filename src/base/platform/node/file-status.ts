@@ -3,12 +3,7 @@
 import { type BigIntStats, constants, fstatSync, readFileSync, statSync } from 'node:fs';
 import { tryOr } from '../../../utils/try-or.js';
 
-/**
- * Returns the status of a path or descriptor that may be a pipe. Undefined if it has none.
- *
- * Node keeps the last result of `stat` in a shared array. While that describes a pipe or socket, `require` stops
- * resolving symbolic links, and so misses the dependencies that pnpm has installed. `bigint` results use another array.
- */
+/** Returns the status of a path or descriptor that may be a pipe. Undefined if it has none. */
 export function statOf(file: string | number): BigIntStats | undefined {
   if (typeof file === 'string') return statSync(file, { bigint: true, throwIfNoEntry: false });
   // An inherited handle can be usable without having a status, as under Wine.

@@ -6,7 +6,6 @@ import { createRequire } from 'node:module';
 import { isAbsolute, join, resolve } from 'node:path';
 import { fileURLToPath, pathToFileURL } from 'node:url';
 import { tryOr } from '../../../utils/try-or.js';
-import { isSingleExecutable } from './runtime.js';
 
 /** A Node flag, followed by its value if that is a separate argument. */
 export type Flag = readonly [string, ...string[]];
@@ -105,31 +104,20 @@ function installedAt(specifier: string, folder: string): string | undefined {
     ?.find((modules) => tryOr(() => existsSync(join(modules, ...name))));
 }
 
-const importedPackages = new Map<string, string | undefined>();
-
 /** Returns the URL that `import(specifier)` would load from a file in `folder`, or undefined if there is none. */
 function resolveImported(specifier: string, folder: string): string | undefined {
   if (isRelative(specifier)) {
     const url = new URL(specifier, pathToFileURL(join(folder, 'flags.js')));
     return existsSync(fileURLToPath(url)) ? url.href : undefined;
   }
-  const key = `${folder}\0${specifier}`;
-  // Resolving a package takes a subprocess, so it is cached. A single executable would only start itself again.
-  if (importedPackages.has(key) || isSingleExecutable()) return importedPackages.get(key);
-  // `require` may choose another file of a package, and only a process in that folder can say which one `import` does.
-  const program = `process.stdout.write(import.meta.resolve(${JSON.stringify(specifier)}))`;
-  const { stdout } = process
-    .getBuiltinModule('node:child_process')
-    .spawnSync(process.execPath, ['--input-type=module', '-e', program], {
-      __proto__: null,
-      cwd: folder,
-      env: { __proto__: null, ELECTRON_RUN_AS_NODE: '1' },
-      timeout: 10_000,
-      windowsHide: true,
-    } as object);
-  const resolved = String(stdout ?? '') || undefined;
-  importedPackages.set(key, resolved);
-  return resolved;
+  // `require` may choose another file of a package than `import`, so it gets the conditions of `import` for a moment.
+  const hooks = process.getBuiltinModule('node:module').registerHooks({
+    resolve: (name, context, next) =>
+      next(name, { ...context, conditions: context.conditions.map((each) => (each === 'require' ? 'import' : each)) }),
+  });
+  const path = tryOr(() => resolveRequired(specifier, folder));
+  hooks.deregister();
+  return path && pathToFileURL(path).href;
 }
 
 /** The script of the `ts-node` command, which adds itself and its arguments to `process.execArgv`. */
