@@ -3,6 +3,7 @@
 import { isObject } from '../../utils/is-object.js';
 import { binaryBytes, primitiveBytes, WORD } from './byte-size.js';
 import { ownValue } from './object-graph.js';
+import { textBytes } from './plain-values.js';
 
 /** Tasks up to this size are pulled as far ahead as `queueCapacity` allows. */
 export const SMALL_TASK_BYTES = 2048;
@@ -61,9 +62,7 @@ function estimate(value: unknown, seen: WeakSet<object> | undefined, effort: Tab
  * message can it have holes, and so any length. It is then estimated, which bounds the cost.
  */
 export const nativeBytes = (native: unknown): number =>
-  Array.isArray(native) && !native.includes(undefined)
-    ? native.reduce((sum, line) => sum + primitiveBytes(line), 0)
-    : estimateBytes(native);
+  (Array.isArray(native) ? textBytes(native) : undefined) ?? estimateBytes(native);
 
 function objectBytes(value: object, budget: number, walk: Walk): number {
   if (walk.seen.has(value)) return WORD;
