@@ -25,8 +25,8 @@ export const isAbortError = (thrown: unknown): boolean => Object(thrown).name ==
 const listenerGroups = new WeakMap<AbortSignal, ListenerGroup>();
 
 /**
- * All listeners of one signal, which share one event listener. Node 20 would warn of a leak from the eleventh on. See
- * test/upstream/abort-signal-listener-warning.sh.
+ * All listeners of one signal, which share one event listener. Node compares each new event listener with all
+ * earlier ones, so adding thousands would take seconds.
  */
 class ListenerGroup {
   private readonly members = new Set<{ readonly listener: AbortListener }>();

@@ -155,7 +155,7 @@ describe('key limits in virtual time', () => {
     ],
     [{ key: initial, perKey: { rate: { limit: 1, interval: 0 } } }, /^perKey.rate.interval must be/],
     [{ key: initial, perKey: fair }, /^perKey.fair must be omitted when ordered is set/],
-    [{ id: initial } as never, /fileJournal.* distinct/],
+    [{ id: initial } as never, /^unknown option "id"/],
   ])('rejects %o', async (options, message) => {
     const { pool } = await openVirtual({ size: 1 });
     const [error] = await finish(solveAll(pool, ['a'], options));

@@ -188,7 +188,6 @@ describe('the async context', () => {
     });
 
     it('in a scheduler cleanup that another caller triggers', async () => {
-      // In Node 20, `run` inside a callback of the stream would change the stream's own context until it returns.
       const asOther = context.run('other', () => AsyncLocalStorage.snapshot());
       const seen: unknown[] = [];
       const pool = await used();

@@ -1,7 +1,6 @@
 /**
  * Lists every part of a value. A repeated object is listed by its index, because `toEqual` cannot distinguish it from
- * a copy. Random values need this oracle: `deepStrictEqual` in Node 20 treats invalid dates as unequal, and
- * `toStrictEqual` mistakes a field named `constructor` for the class.
+ * a copy. Random values need this oracle: `toStrictEqual` mistakes a field named `constructor` for the class.
  */
 export function partsOf(root: unknown): unknown[] {
   const numbers = new Map<unknown, number>([[root, 0]]);

@@ -1,5 +1,5 @@
 #!/usr/bin/env bash
-# Deno refuses to clone a Headers, URL, Request or Response, but only by itself. Inside of an object or an array it arrives as an empty object, without an error. This is so for structuredClone and for messages. Node 22 or later and Bun refuse it in both places.
+# Deno refuses to clone a Headers, URL, Request or Response, but only by itself. Inside of an object or an array it arrives as an empty object, without an error. This is so for structuredClone and for messages. Node and Bun refuse it in both places.
 #
 # To find such a value, clone each part by itself.
 set -euo pipefail

@@ -1,5 +1,5 @@
 #!/usr/bin/env bash
-# Deno's node:util has no types.isExternal, so a serializer that asks whether a value is the pointer of a native add-on throws a TypeError for every object. It is the only check of Node 20's util.types that Deno lacks. Bun has them all.
+# Deno's node:util has no types.isExternal, so a serializer that asks whether a value is the pointer of a native add-on throws a TypeError for every object. It is the only check of Node's util.types that Deno lacks. Bun has them all.
 #
 # Call it with ?. and treat its absence as "unknown".
 set -euo pipefail

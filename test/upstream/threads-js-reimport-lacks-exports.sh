@@ -1,5 +1,5 @@
 #!/usr/bin/env bash
-# In Node 20, if threads.js 1.7.0 is required and then removed from require.cache, a later import has no spawn or Worker.
+# In Node 26.15, if threads.js 1.7.0 is required and then removed from require.cache, a later import has no spawn or Worker.
 #
 # There is no error. It does not happen if dist/master/index.js was first required by its absolute path.
 set -euo pipefail

@@ -7,7 +7,7 @@ import { hasContent } from './files.js';
 import { withoutLogins } from './logins.js';
 import type { RunArguments } from './run-arguments.js';
 
-/** Node 20 does not load TypeScript. Later versions strip types, but do not compile syntax such as `enum`. */
+/** Node strips types, unless a flag turns that off. It does not compile syntax such as `enum`. */
 const NEEDS_COMPILER: readonly unknown[] = ['ERR_UNKNOWN_FILE_EXTENSION', 'ERR_UNSUPPORTED_TYPESCRIPT_SYNTAX'];
 
 /**

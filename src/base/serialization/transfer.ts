@@ -111,7 +111,8 @@ export function postWithTransfer(
     port.postMessage(frame, transfer);
   } catch (error) {
     // The error does not say which item is at fault, so try again with all buffers off the list. That is futile if
-    // there are none, or if one is detached: by a mistake of the caller or, in Deno, by the failed call.
+    // there are none, or if one is detached: by a mistake of the caller or, in Deno, by the failed call. See
+    // test/upstream/deno-failed-clone-empties-buffers.sh.
     const rest = transfer.filter((item) => !(item instanceof ArrayBuffer));
     if (rest.length === transfer.length || transfer.some(isDetachedBuffer)) throw error;
     port.postMessage(frame, rest);

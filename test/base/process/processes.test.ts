@@ -27,7 +27,6 @@ describe('options', () => {
     await closed(pool);
   });
 
-  // Node 20 does not know this flag, so there a worker that gets it cannot start.
   describe('--max-old-space-size-percentage', () => {
     const FLAG = '--max-old-space-size-percentage';
 
@@ -48,7 +47,7 @@ describe('options', () => {
       const spawned = vi.spyOn(childProcess, 'spawn');
       onTestFinished(() => spawned.mockRestore());
       const pool = open({ size: 1, execArgv: [`${FLAG}=75`], env: { NODE_OPTIONS: `${FLAG}=50` } });
-      await pool.run({ do: 'echo' }).catch(() => undefined);
+      await pool.run({ do: 'echo' });
       await pool.terminate();
       const [, args, options] = spawned.mock.calls[0] ?? [];
       expect(args).toContain(`${FLAG}=75`);

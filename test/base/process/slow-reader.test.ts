@@ -68,10 +68,11 @@ describeOnLinux('workers that start and end leave a shared socket as it is', () 
 });
 
 describeOnLinux('a worker that shares a socket keeps its output and exit code', () => {
-  const isKnown = (flag: string) => process.allowedNodeEnvironmentFlags.has(flag);
   const permissions = [
-    isKnown('--permission') ? '--permission' : '--experimental-permission',
-    ...['--allow-worker', '--allow-child-process', '--allow-net'].filter(isKnown),
+    '--permission',
+    '--allow-worker',
+    '--allow-child-process',
+    '--allow-net',
     '--allow-fs-read=*',
     '--allow-fs-write=/dev/shm/*',
   ];

@@ -31,10 +31,10 @@ export function watchHeap(worker: Worker, limitMb: number, onExceeded: (usedMb: 
     // while a profiler runs in the worker, so then there is an allowance for garbage.
     const profile = await worker.startHeapProfile({ forceGC: true, sampleInterval: 2 ** 30 }).catch(() => undefined);
     await profile?.stop();
+    const allowedMb = profile ? limitMb : 2 * limitMb + MAX_YOUNG_MB;
     const liveMb = await usedMb();
     // If the excess was only garbage, let the heap grow by at least half the limit before forcing another collection.
-    if (liveMb <= (profile ? limitMb : 2 * limitMb + MAX_YOUNG_MB))
-      collectAboveMb = Math.max(limitMb, liveMb + limitMb / 2);
+    if (liveMb <= allowedMb) collectAboveMb = Math.max(limitMb, liveMb + limitMb / 2);
     else onExceeded(liveMb);
   };
   const timer = setInterval(() => {

@@ -1,7 +1,7 @@
 // Node sends a thread's output over a separate port, one write per round trip, so a result would overtake it. The
 // output is sent with the results instead, and the main thread writes it.
 //
-// Node 20 to 26 would also lose the queued output of a thread that is terminated.
+// Node 26 would also lose the queued output of a thread that is terminated.
 // See test/upstream/terminated-worker-loses-output.sh.
 
 import { Buffer } from 'node:buffer';
@@ -28,7 +28,7 @@ export function forwardOutput(post: (notice: Envelope) => void, onSent: () => vo
   for (const stream of ['stdout', 'stderr'] as const) {
     let bytes = 0;
     const write: Writable['_write'] = (data, encoding, written) => {
-      // In Node 20 to 26, a clone of a small Buffer includes the whole pool that it was allocated from, so copy its
+      // In Node 26, a clone of a small Buffer includes the whole pool that it was allocated from, so copy its
       // bytes. See test/upstream/small-buffer-takes-64-kb-in-a-message.sh.
       const chunk =
         typeof data === 'string' && encoding === 'utf8' ? data : new Uint8Array(Buffer.from(data, encoding));
