@@ -51,6 +51,7 @@ function dataCloneError(message: string, cause: unknown, describe?: Describe): D
 
 function describeObject(part: object): string {
   if (SERVER && isExternal(part)) return 'a native handle';
+  if (SERVER && JSON.isRawJSON(part)) return 'a value of JSON.rawJSON';
   return isProxy?.(part) ? 'a Proxy' : describeClass(part);
 }
 
