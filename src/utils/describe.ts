@@ -1,6 +1,7 @@
 // Describes values and errors for a message: briefly, without revealing a task, and safely for a terminal or a log.
 
 import { isObject } from './is-object.js';
+import { thrownInOrder } from './suppressed-errors.js';
 import { tryOr } from './try-or.js';
 
 /** Matches what a terminal acts on, other than tabs and line feeds, and what reorders the text around it. */
@@ -22,18 +23,25 @@ const MAX_THROWN_LENGTH = 200;
 
 const MAX_VALUE_LENGTH = 60;
 
-/** Some libraries leave the message of an error empty, and give the reason in another property. */
-export function reasonOf(error: Error & { code?: unknown; errors?: unknown[] }, depth = 3): string {
+/** Returns the message of an error, unless that says nothing: the reason is then in other properties. */
+export const reasonOf = (error: Error): string =>
+  thrownInOrder(error).length > 1 ? describeThrown(error) : ownReason(error);
+
+/** Some libraries leave the message of an error empty, and give a code or another error instead. */
+function ownReason(error: Error & { code?: unknown; errors?: unknown[] }, depth = 3): string {
   const own = String(error.message || (error.code ?? ''));
   const inner = error.cause ?? error.errors?.[0];
   if (own || !inner || depth === 0) return own;
-  return typeof inner === 'string' ? inner : reasonOf(inner as Error, depth - 1);
+  return typeof inner === 'string' ? inner : ownReason(inner as Error, depth - 1);
 }
 
 /** Describes a thrown value in one line, even if it cannot be converted to a string. */
-export function describeThrown(thrown: unknown): string {
+export const describeThrown = (thrown: unknown): string =>
+  thrownInOrder(thrown).map(describeOne).join('; then its cleanup failed: ');
+
+function describeOne(thrown: unknown): string {
   return tryOr(() => {
-    if (isError(thrown)) return [thrown.name, reasonOf(thrown)].filter(Boolean).join(': ');
+    if (isError(thrown)) return [thrown.name, ownReason(thrown)].filter(Boolean).join(': ');
     return isObject(thrown) ? describeObject(thrown) : String(thrown);
   }, 'a value that cannot be converted to a string');
 }

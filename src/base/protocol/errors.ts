@@ -12,6 +12,7 @@ import { snapshot } from '#codec';
 import { defineProperty } from '../../errors.js';
 import { classNameOf, describeObject, escapeControls, isError } from '../../utils/describe.js';
 import { isObject } from '../../utils/is-object.js';
+import { thrownInOrder } from '../../utils/suppressed-errors.js';
 import { isDuration } from '../../utils/timers.js';
 import { tryOr } from '../../utils/try-or.js';
 import { findCloneLoss } from '../serialization/clone-checks.js';
@@ -131,14 +132,26 @@ export function decodeError(encoded: EncodedError): unknown {
   return values[0];
 }
 
-/** Returns the delay of a `RetryAfterError` in milliseconds, or undefined for any other thrown value. */
-export function retryAfterDelay([thrown]: EncodedError): number | undefined {
+/**
+ * Returns the delay of a `RetryAfterError` in milliseconds, also if a cleanup has suppressed it. Undefined for any other
+ * thrown value.
+ */
+export function retryAfterDelay(encoded: EncodedError): number | undefined {
+  let [thrown] = encoded;
+  // The count ends a cycle.
+  for (
+    let left = encoded.length;
+    left > 0 && thrown?.kind === 'error' && thrown.names[0] === 'SuppressedError';
+    left--
+  ) {
+    thrown = encoded[thrown.links.get('suppressed') as number];
+  }
   if (thrown?.kind !== 'error' || thrown.fields.get('isRetryAfter') !== true) return undefined;
   const ms = thrown.fields.get('delay');
   return isDuration(ms) ? ms : undefined;
 }
 
-/** Lists the `name`, `code` and class names of any thrown object, and of those in its `cause` and `errors`. */
+/** Lists the `name`, `code` and class names of any thrown object, and of those that it wraps. */
 export function namesAndCodes(thrown: unknown): unknown[] {
   const found = new Set([thrown]);
   const marks: unknown[] = [];
@@ -147,7 +160,7 @@ export function namesAndCodes(thrown: unknown): unknown[] {
     if (!isObject(value)) continue;
     const read = (key: string) => tryOr(() => Reflect.get(value, key));
     marks.push(read('name'), read('code'), ...tryOr(() => classNames(value), []));
-    const nested = [read('cause'), ...tryOr(() => Object.values(read('errors') ?? []), [])];
+    const nested = [read('cause'), ...thrownInOrder(value), ...tryOr(() => Object.values(read('errors') ?? []), [])];
     for (const each of nested) {
       if (found.size < MAX_PARTS) found.add(each);
     }
