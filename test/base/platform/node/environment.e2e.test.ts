@@ -96,15 +96,21 @@ describe('the environment of a worker', () => {
     });
   });
 
-  it.each([
-    ['thread', /^$/],
-    ['process', /^$/],
-  ])('with isolation %s, a pool in a worker thread reports what it cannot do', async (ISOLATION, warning) => {
+  it.each(['thread', 'process'])('with isolation %s, a pool in a thread refuses drainOnSignals', async (ISOLATION) => {
     expect(await start('node', [path('pool-in-thread.mjs')], ROOT, { ISOLATION }).ended).toEqual({
       code: 0,
       stdout: expect.stringContaining('drainOnSignals works only on the main thread'),
-      stderr: expect.stringMatching(warning),
+      stderr: '',
     });
+  });
+
+  it.each([
+    ['in a thread', [], 'thread'],
+    ['under --permission', ['--permission', '--allow-worker', '--allow-fs-read=*'], 'main'],
+  ])('a pool %s enforces the heap limit, and goes on', async (_, flags, POOL_IN) => {
+    const { code, stdout, stderr } = await start('node', [...flags, path('limited-heap.mjs')], ROOT, { POOL_IN }).ended;
+    expect({ code, stdout }).toEqual({ code: 0, stdout: 'ERR_WORKER_OUT_OF_MEMORY\ngoes on\n' });
+    expect(stderr).not.toContain('REARGUARD_MEMORY_LIMIT');
   });
 
   it('takes no flags or variables for a worker from Object.prototype', async () => {
