@@ -49,7 +49,7 @@ try {
 
   const url = await fleet.startServer();
   console.log(`nats-server is ready at ${url}`);
-  const worker = new URL('./compress.worker.js', import.meta.url);
+  const worker = new URL('./compress.worker.ts', import.meta.url);
   await Promise.all(['consumer 1', 'consumer 2'].map((label) => fleet.startConsumer(label, worker, url, name)));
   console.log(`Compressing ${paths.length} files of ${folder} on two consumers`);
 

@@ -1,13 +1,13 @@
 #!/usr/bin/env bash
 # `fetch` limits either messages or bytes, although the server accepts both. A limit in bytes also stops at 100 messages.
 #
-# @nats-io/jetstream 3.4.0, nats-server 2.10.27. A pull request that is published directly honours both limits.
+# @nats-io/jetstream 3.5.0, nats-server 2.10.27. A pull request that is published directly honours both limits.
 set -euo pipefail
 dir=$(mktemp -d)
 trap 'kill $(jobs -p) 2>/dev/null || true; wait; rm -rf "$dir"' EXIT
 cd "$dir"
 npm init -y >/dev/null
-npm install --silent --no-audit --no-fund --ignore-scripts @nats-io/transport-node@3.4.0 @nats-io/jetstream@3.4.0
+npm install --silent --no-audit --no-fund --ignore-scripts @nats-io/transport-node@3.5.0 @nats-io/jetstream@3.5.0
 cat > try.mjs <<'JS'
 import assert from 'node:assert/strict';
 import { jetstreamManager } from '@nats-io/jetstream';
@@ -15,7 +15,7 @@ import { connect } from '@nats-io/transport-node';
 const connection = await connect({ servers: process.argv[2] });
 const manager = await jetstreamManager(connection);
 const client = manager.jetstream();
-console.log('nats-server', connection.info.version, '@nats-io/jetstream 3.4.0');
+console.log('nats-server', connection.info.version, '@nats-io/jetstream 3.5.0');
 await manager.streams.add({ name: 'S', subjects: ['s.*'] });
 await manager.consumers.add('S', { durable_name: 'C', ack_policy: 'explicit' });
 for (let n = 0; n < 300; n++) await client.publish('s.a', 'x'.repeat(1000));

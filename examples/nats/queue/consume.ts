@@ -1,10 +1,10 @@
 import { saveWith, type WorkerOf, workerPool } from 'rearguard';
 import { createNatsQueue } from 'rearguard/nats';
 import { lastValueFrom } from 'rxjs';
-import type solver from './count.worker.js';
+import type solver from './count.worker.ts';
 
 const queue = createNatsQueue<string>({ connection: process.env.NATS_URL ?? 'nats://127.0.0.1:4222', name: 'texts' });
-const worker: WorkerOf<typeof solver> = new URL('./count.worker.js', import.meta.url);
+const worker: WorkerOf<typeof solver> = new URL('./count.worker.ts', import.meta.url);
 
 const counts$ = workerPool({
   ...queue.consume(worker, { untilEmpty: true }),

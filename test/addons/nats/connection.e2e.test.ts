@@ -1,4 +1,5 @@
 import { once } from 'node:events';
+import { createRequire } from 'node:module';
 import { type AddressInfo, createConnection, createServer, type Socket } from 'node:net';
 import { pipeline } from 'node:stream';
 import { inspect } from 'node:util';
@@ -70,6 +71,12 @@ describe('connecting', () => {
 
     it('is rejected', () =>
       expectBothToFail(`127.0.0.1:${port}`, /has no JetStream: start it with --jetstream, or set default_js_domain/));
+
+    it("is rejected on a user's connection from the CommonJS copy of the client", async () => {
+      const connection = await createRequire(import.meta.url)('@nats-io/transport-node').connect({ port });
+      onTestFinished(() => connection.close());
+      await expect(echoThroughQueue({ connection, name: 'none' }, [1])).rejects.toThrow(/has no JetStream/);
+    });
   });
 
   describe('a user with restricted permissions', () => {
@@ -256,6 +263,17 @@ describe('a stale connection', () => {
       if (type === 'disconnect') break;
     }
     expect(seen).toEqual(['staleConnection', 'disconnect']);
+  });
+
+  it('a connection closes although its server is unresponsive and its socket is full', async () => {
+    using link = await startLink(server().port);
+    const nc = await dial(link.url, 'test', new AbortController().signal);
+
+    link.freeze();
+    for (let n = 0; n < 32; n++) nc.publish('nobody', new Uint8Array(1_000_000));
+
+    await nc.close();
+    expect(await nc.closed()).toBeUndefined();
   });
 
   it('attempts to connect and to reconnect that time out leave no socket open', async () => {

@@ -8,7 +8,7 @@ import { natsServer } from '../../support/nats/server.js';
 import { ROOT, start, temporaryFolder } from '../../support/programs.js';
 
 const WORKER = 'test/fixtures/nats/file-gate.worker.mjs';
-const SNIPPETS = join(ROOT, 'build/examples/nats/remote');
+const SNIPPETS = join(ROOT, 'examples/nats/remote');
 const server = natsServer();
 
 const startMachine = (name: string, args: string[], url = server().url) =>
@@ -99,16 +99,16 @@ test('exits if its worker file does not load', async () => {
 });
 
 test('the caller and the machine in the guide work together', async () => {
-  const machine = startSnippet('serve.js');
-  expect(await startSnippet('call.js').ended).toMatchObject({ code: 0, stdout: '1\n2\n3\n' });
+  const machine = startSnippet('serve.ts');
+  expect(await startSnippet('call.ts').ended).toMatchObject({ code: 0, stdout: '1\n2\n3\n' });
   machine.signal('SIGTERM');
   expect((await machine.ended).code).toBe(143);
 });
 
 test('the shards in the guide solve each task once', async () => {
   const outputs = ['0', '1'].map(async (shard) => {
-    startMachine(`words-${shard}`, [join(SNIPPETS, 'count.worker.js')]);
-    return (await startSnippet('shards.js', shard, '2').ended).stdout;
+    startMachine(`words-${shard}`, [join(SNIPPETS, 'count.worker.ts')]);
+    return (await startSnippet('shards.ts', shard, '2').ended).stdout;
   });
   expect(await Promise.all(outputs)).toEqual(['1\n3\n', '2\n']);
 });

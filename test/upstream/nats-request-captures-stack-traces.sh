@@ -1,13 +1,13 @@
 #!/usr/bin/env bash
-# Each request that succeeds makes three errors with stack traces, and still one with `noAsyncTraces`. A publish makes none.
+# Each request that succeeds makes two errors with stack traces, unless `noAsyncTraces` is set. A publish makes none.
 #
-# @nats-io/transport-node 3.4.0, nats-server 2.10.27. The last one rejects a promise that was just resolved.
+# @nats-io/transport-node 3.5.0, nats-server 2.10.27.
 set -euo pipefail
 dir=$(mktemp -d)
 trap 'kill $(jobs -p) 2>/dev/null || true; wait; rm -rf "$dir"' EXIT
 cd "$dir"
 npm init -y >/dev/null
-npm install --silent --no-audit --no-fund --ignore-scripts @nats-io/transport-node@3.4.0
+npm install --silent --no-audit --no-fund --ignore-scripts @nats-io/transport-node@3.5.0
 cat > try.mjs <<'JS'
 import assert from 'node:assert/strict';
 import { connect, RequestError, TimeoutError } from '@nats-io/transport-node';
@@ -19,14 +19,14 @@ class Counted extends Error {
   }
 }
 for (const each of [RequestError, TimeoutError]) Object.setPrototypeOf(each, Counted);
-for (const [noAsyncTraces, expected] of [[false, 3], [true, 1]]) {
+for (const [noAsyncTraces, expected] of [[false, 2], [true, 0]]) {
   const connection = await connect({ servers: process.argv[2], noAsyncTraces });
   connection.subscribe('echo', { callback: (_, message) => message.respond(message.data) });
   made = [];
   connection.publish('echo', 'hello');
   assert.equal(made.length, 0);
   const answer = (await connection.request('echo', 'hello')).string();
-  console.log(`nats-server ${connection.info.version}, client 3.4.0, noAsyncTraces ${noAsyncTraces}: "${answer}"; ${made.join(', ')}`);
+  console.log(`nats-server ${connection.info.version}, client 3.5.0, noAsyncTraces ${noAsyncTraces}: "${answer}"; ${made.join(', ')}`);
   assert.equal(made.length, expected);
   await connection.close();
 }
