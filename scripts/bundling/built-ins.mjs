@@ -1,8 +1,21 @@
-const IMPORT = /^import (.+) from ("node:.+");$/gm;
+const NAMED_IMPORTS = /^import \{ (.+) \} from ("node:.+");$/gm;
+const DEFAULT_IMPORT = /^import ([\w$]+) from ("node:.+");$/gm;
 /** The files that every start loads. */
 const AT_START = ['core', 'loader', 'worker'];
 
-const withoutImport = (_, names, id) => `const ${names.replaceAll(' as ', ': ')} = process.getBuiltinModule(${id});`;
+/** The declaration is pure, so an application's bundler drops it if it is unused, as it would an import. */
+const declare = (local, id, member = '') =>
+  `const ${local} = /* @__PURE__ */ (() => process.getBuiltinModule(${id})${member})();`;
+
+function declareNames(names, id) {
+  const specifiers = names.split(', ').map((specifier) => specifier.split(' as '));
+  return specifiers.map(([name, local = name]) => declare(local, id, `.${name}`)).join('\n');
+}
+
+const withoutImports = (code) =>
+  code
+    .replace(NAMED_IMPORTS, (_, names, id) => declareNames(names, id))
+    .replace(DEFAULT_IMPORT, (_, local, id) => declare(local, id));
 
 /**
  * A plugin that takes built-in modules from `process.getBuiltinModule`. An import reads every export, and so loads
@@ -10,5 +23,5 @@ const withoutImport = (_, names, id) => `const ${names.replaceAll(' as ', ': ')}
  */
 export const builtInsWithoutImport = () => ({
   name: 'built-ins without import',
-  renderChunk: (code, { name }) => (AT_START.includes(name) ? code.replace(IMPORT, withoutImport) : null),
+  renderChunk: (code, { name }) => (AT_START.includes(name) ? withoutImports(code) : null),
 });
