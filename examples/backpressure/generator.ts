@@ -1,6 +1,6 @@
 import { type WorkerOf, workerPool } from 'rearguard';
 import { lastValueFrom, toArray } from 'rxjs';
-import type solver from './words.worker.js';
+import type solver from './words.worker.ts';
 
 let pulled = 0;
 let mostAhead = 0;
@@ -17,7 +17,7 @@ function* texts(): Generator<string> {
   }
 }
 
-const worker: WorkerOf<typeof solver> = new URL('./words.worker.js', import.meta.url);
+const worker: WorkerOf<typeof solver> = new URL('./words.worker.ts', import.meta.url);
 const counts$ = workerPool({
   scheduler: texts,
   worker,

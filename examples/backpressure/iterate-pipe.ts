@@ -1,8 +1,8 @@
 import { pullFrom, type WorkerOf, workerPool } from 'rearguard';
 import { map } from 'rxjs';
-import type solver from './words.worker.js';
+import type solver from './words.worker.ts';
 
-const worker: WorkerOf<typeof solver> = new URL('./words.worker.js', import.meta.url);
+const worker: WorkerOf<typeof solver> = new URL('./words.worker.ts', import.meta.url);
 const counts$ = workerPool({
   scheduler: ['one', 'two words', 'and three more'],
   worker,

@@ -6,13 +6,13 @@ import { createInterface } from 'node:readline';
 import { pipeline } from 'node:stream/promises';
 import { createPool, pullFrom, solveWith, type WorkerOf } from 'rearguard';
 import { map } from 'rxjs';
-import type solver from './words.worker.js';
+import type solver from './words.worker.ts';
 
 const folder = await mkdtemp(join(tmpdir(), 'counts-'));
 const [inputPath, outputPath] = [join(folder, 'texts.txt'), join(folder, 'counts.txt')];
 await writeFile(inputPath, 'one\ntwo words\nnow three words\n');
 
-const worker: WorkerOf<typeof solver> = new URL('./words.worker.js', import.meta.url);
+const worker: WorkerOf<typeof solver> = new URL('./words.worker.ts', import.meta.url);
 const pool = createPool(worker, { size: 2 });
 
 // A function, because an interface discards the lines that it reads before the subscription.

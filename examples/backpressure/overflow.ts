@@ -1,10 +1,10 @@
 import { pullFrom, type WorkerOf, workerPool } from 'rearguard';
 import { firstValueFrom, Subject } from 'rxjs';
-import type solver from './words.worker.js';
+import type solver from './words.worker.ts';
 
 const readings$ = new Subject<string>();
 
-const worker: WorkerOf<typeof solver> = new URL('./words.worker.js', import.meta.url);
+const worker: WorkerOf<typeof solver> = new URL('./words.worker.ts', import.meta.url);
 const counts$ = workerPool({
   scheduler: pullFrom(readings$, { overflow: { strategy: 'drop-oldest', limit: 5 } }),
   worker,

@@ -1,5 +1,5 @@
 import { type WorkerOf, withPayload, workerPool } from 'rearguard';
-import type solver from './count.worker.js';
+import type solver from './count.worker.ts';
 
 const messages = ['{"id":1,"text":"two words"}', 'not JSON'].map((body) => ({
   body,
@@ -9,7 +9,7 @@ const messages = ['{"id":1,"text":"two words"}', 'not JSON'].map((body) => ({
 }));
 type Message = (typeof messages)[number];
 
-const worker: WorkerOf<typeof solver> = new URL('./count.worker.js', import.meta.url);
+const worker: WorkerOf<typeof solver> = new URL('./count.worker.ts', import.meta.url);
 
 workerPool({
   scheduler: messages,

@@ -1,7 +1,7 @@
 import { Pool } from 'pg';
 import { type WorkerOf, withPayload, workerPool } from 'rearguard';
 import { lastValueFrom } from 'rxjs';
-import type solver from './count.worker.js';
+import type solver from './count.worker.ts';
 import { save } from './save.ts';
 
 const database = new Pool({ connectionString: process.env.BROKER_URL });
@@ -19,7 +19,7 @@ async function* rowsAfter(last: number): AsyncGenerator<Row> {
 }
 
 const [{ last_id }] = (await database.query('SELECT last_id FROM progress')).rows;
-const worker: WorkerOf<typeof solver> = new URL('./count.worker.js', import.meta.url);
+const worker: WorkerOf<typeof solver> = new URL('./count.worker.ts', import.meta.url);
 const counts$ = workerPool({
   scheduler: rowsAfter(last_id),
   worker: withPayload(worker, (row: Row) => JSON.parse(row.json)),

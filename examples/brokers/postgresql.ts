@@ -2,7 +2,7 @@ import { setTimeout } from 'node:timers/promises';
 import { Pool } from 'pg';
 import { drainOnSignals, type WorkerOf, withPayload, workerPool } from 'rearguard';
 import { lastValueFrom } from 'rxjs';
-import type solver from './count.worker.js';
+import type solver from './count.worker.ts';
 import { save } from './save.ts';
 
 type Row = { id: number; json: string };
@@ -35,7 +35,7 @@ async function* rows(_from: number, signal: AbortSignal) {
   }
 }
 
-const worker: WorkerOf<typeof solver> = new URL('./count.worker.js', import.meta.url);
+const worker: WorkerOf<typeof solver> = new URL('./count.worker.ts', import.meta.url);
 const counts$ = workerPool({
   scheduler: rows,
   worker: withPayload(worker, (row: Row) => JSON.parse(row.json)),

@@ -1,7 +1,7 @@
 import { type ConsumeMessage, connect } from 'amqplib';
 import { drainOnSignals, type WorkerOf, withPayload, workerPool } from 'rearguard';
 import { lastValueFrom, Observable } from 'rxjs';
-import type solver from './count.worker.js';
+import type solver from './count.worker.ts';
 import { save } from './save.ts';
 
 const lost = new AbortController();
@@ -25,7 +25,7 @@ const messages$ = new Observable<ConsumeMessage>((subscriber) => {
   channel.consume('texts', receive, { consumerTag: 'counter' }).catch(fail);
 });
 
-const worker: WorkerOf<typeof solver> = new URL('./count.worker.js', import.meta.url);
+const worker: WorkerOf<typeof solver> = new URL('./count.worker.ts', import.meta.url);
 const counts$ = workerPool({
   scheduler: messages$,
   worker: withPayload(worker, (message: ConsumeMessage) => JSON.parse(message.content.toString())),

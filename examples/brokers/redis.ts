@@ -2,7 +2,7 @@ import { randomUUID } from 'node:crypto';
 import { Redis } from 'ioredis';
 import { drainOnSignals, type WorkerOf, withPayload, workerPool } from 'rearguard';
 import { lastValueFrom } from 'rxjs';
-import type solver from './count.worker.js';
+import type solver from './count.worker.ts';
 import { save } from './save.ts';
 
 /** Added with `XADD texts * json '{"id":1,"text":"two words"}'`. */
@@ -52,7 +52,7 @@ async function* entries(_from: number, signal: AbortSignal) {
   }
 }
 
-const worker: WorkerOf<typeof solver> = new URL('./count.worker.js', import.meta.url);
+const worker: WorkerOf<typeof solver> = new URL('./count.worker.ts', import.meta.url);
 const counts$ = workerPool({
   scheduler: entries,
   worker: withPayload(worker, ([, [, json]]: Entry) => JSON.parse(json)),

@@ -1,12 +1,12 @@
 // A link checker. It starts with one page, and visits every page that can be reached from there exactly once.
-//   node --import tsx main.ts [--processes] [FOLDER] [START]     default: build/site, made by `npm run docs`
+//   node main.ts [--processes] [FOLDER] [START]     default: build/site, made by `npm run docs`
 import { existsSync } from 'node:fs';
 import { join, normalize, resolve } from 'node:path';
 import { parseArgs } from 'node:util';
 import { createPool, type WorkerOf } from 'rearguard';
 import { EMPTY, expand, from, lastValueFrom, mergeMap, type Observable, toArray } from 'rxjs';
-import type solver from './page.worker.js';
-import type { Page } from './page.worker.js';
+import type solver from './page.worker.ts';
+import type { Page } from './page.worker.ts';
 
 const { values, positionals } = parseArgs({ options: { processes: { type: 'boolean' } }, allowPositionals: true });
 const [folder = 'build/site', start = 'index.html'] = positionals;
@@ -18,7 +18,7 @@ if (!existsSync(join(root, start))) {
 
 const startedAt = performance.now();
 
-const worker: WorkerOf<typeof solver> = new URL('./page.worker.js', import.meta.url);
+const worker: WorkerOf<typeof solver> = new URL('./page.worker.ts', import.meta.url);
 const pool = createPool(worker, { workerData: root, isolation: values.processes ? 'process' : 'thread' });
 
 // Only the main thread decides what to visit, so the workers need no shared state.

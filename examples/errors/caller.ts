@@ -1,6 +1,6 @@
 import { createPool, type TaskError } from 'rearguard';
 
-const pool = createPool(new URL('./picky.worker.js', import.meta.url), { size: 1 });
+const pool = createPool(new URL('./picky.worker.ts', import.meta.url), { size: 1 });
 
 const checkout = () => pool.run('far too long for it');
 

@@ -1,7 +1,7 @@
 import { createPool, TaskError, type WorkerOf } from 'rearguard';
-import type solver from './picky.worker.js';
+import type solver from './picky.worker.ts';
 
-const worker: WorkerOf<typeof solver> = new URL('./picky.worker.js', import.meta.url);
+const worker: WorkerOf<typeof solver> = new URL('./picky.worker.ts', import.meta.url);
 const pool = createPool(worker, { size: 1 });
 
 try {

@@ -1,7 +1,7 @@
 import { type DeadLetter, solveWith, type WorkerSource } from 'rearguard';
 import { filter, map, type Observable } from 'rxjs';
 
-const flaky = new URL('./flaky.worker.js', import.meta.url);
+const flaky = new URL('./flaky.worker.ts', import.meta.url);
 
 /** Reads pages, two at a time. Reports each page that cannot be read and continues with the others. */
 export function readPages(

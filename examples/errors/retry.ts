@@ -1,7 +1,7 @@
 import { type WorkerOf, workerPool } from 'rearguard';
-import type solver from './flaky.worker.js';
+import type solver from './flaky.worker.ts';
 
-const worker: WorkerOf<typeof solver> = new URL('./flaky.worker.js', import.meta.url);
+const worker: WorkerOf<typeof solver> = new URL('./flaky.worker.ts', import.meta.url);
 
 const pages$ = workerPool({
   scheduler: ['calm', 'busy', 'down', 'missing'],

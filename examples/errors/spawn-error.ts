@@ -1,5 +1,5 @@
 import { createPool } from 'rearguard';
 
-const pool = createPool(new URL('./missing.worker.js', import.meta.url), { size: 1 });
+const pool = createPool(new URL('./missing.worker.ts', import.meta.url), { size: 1 });
 
 await pool.waitUntilReady().catch((error) => console.log(error.name));

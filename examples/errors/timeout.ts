@@ -1,8 +1,8 @@
 import { createPool, type WorkerOf } from 'rearguard';
 import { firstValueFrom } from 'rxjs';
-import type solver from './loop.worker.js';
+import type solver from './loop.worker.ts';
 
-const worker: WorkerOf<typeof solver> = new URL('./loop.worker.js', import.meta.url);
+const worker: WorkerOf<typeof solver> = new URL('./loop.worker.ts', import.meta.url);
 const pool = createPool(worker, { size: 1, gracePeriod: 500 });
 
 for (const kind of ['cooperative', 'endless'] as const) {

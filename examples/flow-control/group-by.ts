@@ -1,8 +1,8 @@
 import { pullFrom, solveWith, type WorkerOf } from 'rearguard';
 import { distinct, groupBy, mergeMap, toArray } from 'rxjs';
-import type solver from './model.worker.js';
+import type solver from './model.worker.ts';
 
-const worker: WorkerOf<typeof solver> = new URL('./model.worker.js', import.meta.url);
+const worker: WorkerOf<typeof solver> = new URL('./model.worker.ts', import.meta.url);
 
 pullFrom([
   { model: 'en', text: 'hello' },

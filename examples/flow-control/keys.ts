@@ -1,8 +1,8 @@
 import { type WorkerOf, workerPool } from 'rearguard';
 import { filter } from 'rxjs';
-import type solver from './account.worker.js';
+import type solver from './account.worker.ts';
 
-const worker: WorkerOf<typeof solver> = new URL('./account.worker.js', import.meta.url);
+const worker: WorkerOf<typeof solver> = new URL('./account.worker.ts', import.meta.url);
 const bookings$ = workerPool({
   scheduler: [
     { account: 'ann', amount: 40 },

@@ -1,8 +1,8 @@
 import { createPool, pullFrom, solveWith, type WorkerOf } from 'rearguard';
 import { lastValueFrom, toArray } from 'rxjs';
-import type solver from './words.worker.js';
+import type solver from './words.worker.ts';
 
-const worker: WorkerOf<typeof solver> = new URL('./words.worker.js', import.meta.url);
+const worker: WorkerOf<typeof solver> = new URL('./words.worker.ts', import.meta.url);
 const pool = createPool(worker, {
   size: 1,
 });

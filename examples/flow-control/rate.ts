@@ -1,9 +1,9 @@
 import { subscribe } from 'node:diagnostics_channel';
 import { createPool, pullFrom, solveWith, type WorkerOf } from 'rearguard';
 import { lastValueFrom } from 'rxjs';
-import type solver from './sleep.worker.js';
+import type solver from './sleep.worker.ts';
 
-const worker: WorkerOf<typeof solver> = new URL('./sleep.worker.js', import.meta.url);
+const worker: WorkerOf<typeof solver> = new URL('./sleep.worker.ts', import.meta.url);
 const pool = createPool(worker, {
   size: 4,
   rate: { limit: 2, interval: 100 },

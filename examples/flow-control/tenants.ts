@@ -1,7 +1,7 @@
 import { createPool, type WorkerOf } from 'rearguard';
-import type solver from './account.worker.js';
+import type solver from './account.worker.ts';
 
-const worker: WorkerOf<typeof solver> = new URL('./account.worker.js', import.meta.url);
+const worker: WorkerOf<typeof solver> = new URL('./account.worker.ts', import.meta.url);
 const pool = createPool(worker, {
   size: 1,
   perKey: { concurrency: 2, rate: { limit: 100, interval: 1000 }, fair: true },

@@ -3,7 +3,7 @@ import { batch, saveWith, workerPool } from 'rearguard';
 import { fileJournal } from 'rearguard/journal';
 import { map } from 'rxjs';
 
-const worker = new URL('./primes.worker.js', import.meta.url);
+const worker = new URL('./primes.worker.ts', import.meta.url);
 const limits = Array.from({ length: 3_000 }, (_, index) => index);
 
 // Start on a new line, in case a kill has cut the last one short.

@@ -3,9 +3,9 @@ import { batch, drainOnSignals, mapAsync, type WorkerOf, workerPool } from 'rear
 import { report } from 'rearguard/report';
 import { showProgress } from 'rearguard/terminal';
 import { map } from 'rxjs';
-import type solver from './primes.worker.js';
+import type solver from './primes.worker.ts';
 
-const worker: WorkerOf<typeof solver> = new URL('./primes.worker.js', import.meta.url);
+const worker: WorkerOf<typeof solver> = new URL('./primes.worker.ts', import.meta.url);
 
 function* limits() {
   for (let limit = 1; limit <= 25_000; limit++) yield limit;

@@ -1,8 +1,8 @@
 import { pullFrom, type WorkerOf, workerPool } from 'rearguard';
 import { map } from 'rxjs';
-import type solver from './primes.worker.js';
+import type solver from './primes.worker.ts';
 
-const worker: WorkerOf<typeof solver> = new URL('./primes.worker.js', import.meta.url);
+const worker: WorkerOf<typeof solver> = new URL('./primes.worker.ts', import.meta.url);
 
 const scheduler = pullFrom([4, 5, 6]).pipe(map((exponent) => 10 ** exponent));
 const pool$ = workerPool({ scheduler, worker, ordered: true });

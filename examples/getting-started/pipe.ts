@@ -1,9 +1,9 @@
 import { setTimeout as sleep } from 'node:timers/promises';
 import { batch, mapAsync, pullFrom, solveWith, type WorkerOf } from 'rearguard';
 import { take } from 'rxjs';
-import type solver from './primes.worker.js';
+import type solver from './primes.worker.ts';
 
-const worker: WorkerOf<typeof solver> = new URL('./primes.worker.js', import.meta.url);
+const worker: WorkerOf<typeof solver> = new URL('./primes.worker.ts', import.meta.url);
 
 function* limits() {
   for (let limit = 1; ; limit++) yield limit;

@@ -1,8 +1,8 @@
 import { pullFrom, type WorkerOf, workerPool } from 'rearguard';
 import { filter, take } from 'rxjs';
-import type solver from './primes.worker.js';
+import type solver from './primes.worker.ts';
 
-const worker: WorkerOf<typeof solver> = new URL('./primes.worker.js', import.meta.url);
+const worker: WorkerOf<typeof solver> = new URL('./primes.worker.ts', import.meta.url);
 
 function* limits() {
   for (let limit = 1; ; limit++) yield limit;

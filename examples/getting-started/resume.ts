@@ -8,7 +8,7 @@ function* limits(from: number) {
   for (let limit = from; limit < 3_000; limit++) yield limit;
 }
 
-const worker = new URL('./primes.worker.js', import.meta.url);
+const worker = new URL('./primes.worker.ts', import.meta.url);
 
 workerPool({ scheduler: limits, worker, journal: fileJournal('primes.journal') })
   .pipe(

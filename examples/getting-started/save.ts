@@ -1,8 +1,8 @@
 import { appendFile, writeFile } from 'node:fs/promises';
 import { mapAsync, type WorkerOf, workerPool } from 'rearguard';
-import type solver from './primes.worker.js';
+import type solver from './primes.worker.ts';
 
-const worker: WorkerOf<typeof solver> = new URL('./primes.worker.js', import.meta.url);
+const worker: WorkerOf<typeof solver> = new URL('./primes.worker.ts', import.meta.url);
 
 await writeFile('primes.csv', 'limit,count\n');
 

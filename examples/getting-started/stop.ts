@@ -1,9 +1,9 @@
 import { appendFile } from 'node:fs/promises';
 import { batch, drainOnSignals, mapAsync, type WorkerOf, workerPool } from 'rearguard';
 import { map } from 'rxjs';
-import type solver from './primes.worker.js';
+import type solver from './primes.worker.ts';
 
-const worker: WorkerOf<typeof solver> = new URL('./primes.worker.js', import.meta.url);
+const worker: WorkerOf<typeof solver> = new URL('./primes.worker.ts', import.meta.url);
 
 function* limits() {
   for (let limit = 1; ; limit++) yield limit;

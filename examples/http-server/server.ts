@@ -1,10 +1,10 @@
 // A small HTTP server that computes in a pool of workers: GET /factors/1001 answers {"of":"1001","primes":["7","11","13"]}.
-//   node --import tsx server.ts [--port N] [--workers N] [--limit SECONDS]
+//   node server.ts [--port N] [--workers N] [--limit SECONDS]
 import { createServer, type ServerResponse } from 'node:http';
 import type { AddressInfo } from 'node:net';
 import { parseArgs } from 'node:util';
 import { createPool, TaskError, type WorkerOf } from 'rearguard';
-import type solver from './factor.worker.js';
+import type solver from './factor.worker.ts';
 
 const { values: given } = parseArgs({
   options: {
@@ -14,7 +14,7 @@ const { values: given } = parseArgs({
   },
 });
 
-const worker: WorkerOf<typeof solver> = new URL('./factor.worker.js', import.meta.url);
+const worker: WorkerOf<typeof solver> = new URL('./factor.worker.ts', import.meta.url);
 const pool = createPool(worker, {
   size: given.workers === undefined ? undefined : Number(given.workers),
 });

@@ -1,9 +1,9 @@
 import { appendFile } from 'node:fs/promises';
 import { mapAsync, saveWith, type WorkerOf, workerPool } from 'rearguard';
 import { fileJournal } from 'rearguard/journal';
-import type solver from './words.worker.js';
+import type solver from './words.worker.ts';
 
-const worker: WorkerOf<typeof solver> = new URL('./words.worker.js', import.meta.url);
+const worker: WorkerOf<typeof solver> = new URL('./words.worker.ts', import.meta.url);
 const journal = fileJournal('rows.journal', { id: (text: string) => text });
 
 // The generator receives one result, and not the whole job. So the journal knows which rows belong to that result.

@@ -2,9 +2,9 @@ import { appendFileSync, mkdirSync } from 'node:fs';
 import { saveWith, type WorkerOf, workerPool } from 'rearguard';
 import { fileJournal } from 'rearguard/journal';
 import { lastValueFrom, take, toArray } from 'rxjs';
-import type solver from './words.worker.js';
+import type solver from './words.worker.ts';
 
-const worker: WorkerOf<typeof solver> = new URL('./words.worker.js', import.meta.url);
+const worker: WorkerOf<typeof solver> = new URL('./words.worker.ts', import.meta.url);
 mkdirSync('build', { recursive: true });
 const journal = fileJournal('build/words.journal', { id: (text: string) => text });
 // This makes the example repeatable. A real job keeps its journal, or it could not resume.

@@ -4,9 +4,9 @@ import { join } from 'node:path';
 import { createPool, pullFrom, saveWith, solveWith, type WorkerOf } from 'rearguard';
 import { fileJournal, readJournal } from 'rearguard/journal';
 import { lastValueFrom } from 'rxjs';
-import type solver from './picky.worker.js';
+import type solver from './picky.worker.ts';
 
-const worker: WorkerOf<typeof solver> = new URL('./picky.worker.js', import.meta.url);
+const worker: WorkerOf<typeof solver> = new URL('./picky.worker.ts', import.meta.url);
 const pool = createPool(worker, { size: 1 });
 const path = join(mkdtempSync(join(tmpdir(), 'picky-')), 'picky.journal');
 

@@ -3,7 +3,7 @@ import { drainOnSignals, saveWith, workerPool } from 'rearguard';
 import { fileJournal } from 'rearguard/journal';
 import { lastValueFrom } from 'rxjs';
 
-const worker = new URL('./words.worker.js', import.meta.url);
+const worker = new URL('./words.worker.ts', import.meta.url);
 const journal = fileJournal('counts.journal', { id: String });
 const pool$ = workerPool({ scheduler: ['one', 'two words', 'now three words'], worker, journal });
 drainOnSignals(pool$);

@@ -2,7 +2,7 @@ import { appendFile } from 'node:fs/promises';
 import { batch, saveWith, workerPool } from 'rearguard';
 import { fileJournal } from 'rearguard/journal';
 
-const worker = new URL('./words.worker.js', import.meta.url);
+const worker = new URL('./words.worker.ts', import.meta.url);
 const journal = fileJournal('words.journal', { id: String });
 
 workerPool({ scheduler: ['one', 'two words', 'now three words'], worker, journal })

@@ -1,10 +1,10 @@
 import { pullFrom, saveWith, solveWith, type WorkerOf } from 'rearguard';
 import { fileJournal } from 'rearguard/journal';
-import type append from './append.worker.js';
-import type words from './words.worker.js';
+import type append from './append.worker.ts';
+import type words from './words.worker.ts';
 
-const counter: WorkerOf<typeof words> = new URL('./words.worker.js', import.meta.url);
-const writer: WorkerOf<typeof append> = new URL('./append.worker.js', import.meta.url);
+const counter: WorkerOf<typeof words> = new URL('./words.worker.ts', import.meta.url);
+const writer: WorkerOf<typeof append> = new URL('./append.worker.ts', import.meta.url);
 const journal = fileJournal('counts.journal', { id: (text: string) => text });
 
 pullFrom(['one', 'two words', 'now three words'])

@@ -4,7 +4,7 @@ import { fileJournal } from 'rearguard/journal';
 
 const counts$ = workerPool({
   scheduler: ['one', 'two words', 'now three words'],
-  worker: new URL('./words.worker.js', import.meta.url),
+  worker: new URL('./words.worker.ts', import.meta.url),
   journal: fileJournal('counts.journal', { id: String }),
 });
 

@@ -1,7 +1,7 @@
 import { workerPool } from 'rearguard';
 import { fileJournal } from 'rearguard/journal';
 
-const worker = new URL('./words.worker.js', import.meta.url);
+const worker = new URL('./words.worker.ts', import.meta.url);
 const journal = fileJournal('words.journal', { id: String });
 const pool$ = workerPool({ scheduler: ['two words'], worker, journal });
 

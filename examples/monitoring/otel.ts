@@ -2,11 +2,11 @@ import { trace } from '@opentelemetry/api';
 import { createPool, type WorkerOf } from 'rearguard';
 import { instrument } from 'rearguard/otel';
 import { startTracing } from './start-tracing.ts';
-import type solver from './traced.worker.js';
+import type solver from './traced.worker.ts';
 
 const provider = startTracing();
 
-const worker: WorkerOf<typeof solver> = new URL('./traced.worker.js', import.meta.url);
+const worker: WorkerOf<typeof solver> = new URL('./traced.worker.ts', import.meta.url);
 const pool = createPool(worker, { size: 1 });
 instrument(pool, { name: 'words' });
 

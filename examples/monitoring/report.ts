@@ -1,8 +1,8 @@
 import { type WorkerOf, workerPool } from 'rearguard';
 import { report } from 'rearguard/report';
-import type solver from './divisors.worker.js';
+import type solver from './divisors.worker.ts';
 
-const worker: WorkerOf<typeof solver> = new URL('./divisors.worker.js', import.meta.url);
+const worker: WorkerOf<typeof solver> = new URL('./divisors.worker.ts', import.meta.url);
 const results$ = workerPool({
   scheduler: Array.from({ length: 200 }, (_, i) => 10_000 + i),
   worker,

@@ -1,6 +1,6 @@
 import { setTimeout as sleep } from 'node:timers/promises';
 import { exposeSolver } from 'rearguard/worker';
-import type { Answer, Task } from './tasks.js';
+import type { Answer, Task } from './tasks.ts';
 
 const compute: Record<Task['operation'], (a: number, b: number) => number> = {
   add: (a, b) => a + b,

@@ -1,8 +1,8 @@
 // Measures the overhead of the pool: the tasks of the demo without their delays.
-//   node --import tsx cost.ts
+//   node cost.ts
 import { type WorkerOf, workerPool } from 'rearguard';
-import type solver from './arithmetic.worker.js';
-import type { Task } from './tasks.js';
+import type solver from './arithmetic.worker.ts';
+import type { Task } from './tasks.ts';
 
 const TASKS = 200_000;
 const ROUNDS = 5;
@@ -11,7 +11,7 @@ function* trivial(): Generator<Task> {
   for (let number = 1; number <= TASKS; number++) yield { number, operation: 'add', a: number, b: 1, secs: 0 };
 }
 
-const worker: WorkerOf<typeof solver> = new URL('./arithmetic.worker.js', import.meta.url);
+const worker: WorkerOf<typeof solver> = new URL('./arithmetic.worker.ts', import.meta.url);
 const pool$ = workerPool({
   scheduler: trivial,
   worker,

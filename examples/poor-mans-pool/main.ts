@@ -1,12 +1,12 @@
 // The demo of the original pool: random calculations that take up to three seconds. The scheduler runs in a process
 // of its own. The controller prints and keeps each result, and prints the states of the quorum whenever one changes.
-//   node --import tsx main.ts [--seed N] [--workers N] [--fast]
+//   node main.ts [--seed N] [--workers N] [--fast]
 import { parseArgs } from 'node:util';
 import { fromProcess, type WorkerOf, workerPool } from 'rearguard';
 import { lastValueFrom, toArray } from 'rxjs';
-import type solver from './arithmetic.worker.js';
-import type scheduler from './scheduler.worker.js';
-import type { Answer } from './tasks.js';
+import type solver from './arithmetic.worker.ts';
+import type scheduler from './scheduler.worker.ts';
+import type { Answer } from './tasks.ts';
 
 const { values: given } = parseArgs({
   options: { seed: { type: 'string' }, workers: { type: 'string' }, fast: { type: 'boolean', default: false } },
@@ -30,8 +30,8 @@ function describe({ task: { operation, a, b }, value }: Answer): string {
 
 console.log(`process: the controller has PID ${process.pid}`);
 
-const tasks: WorkerOf<typeof scheduler> = new URL('./scheduler.worker.js', import.meta.url);
-const worker: WorkerOf<typeof solver> = new URL('./arithmetic.worker.js', import.meta.url);
+const tasks: WorkerOf<typeof scheduler> = new URL('./scheduler.worker.ts', import.meta.url);
+const worker: WorkerOf<typeof solver> = new URL('./arithmetic.worker.ts', import.meta.url);
 const pool$ = workerPool({
   scheduler: fromProcess(tasks, { seed, fast: given.fast }),
   worker,

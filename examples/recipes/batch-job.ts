@@ -5,9 +5,9 @@ import { drainOnSignals, saveWith, type WorkerOf, workerPool } from 'rearguard';
 import { fileJournal, readJournal } from 'rearguard/journal';
 import { showProgress } from 'rearguard/terminal';
 import { count, lastValueFrom } from 'rxjs';
-import type solver from './compress.worker.js';
+import type solver from './compress.worker.ts';
 
-const worker: WorkerOf<typeof solver> = new URL('./compress.worker.js', import.meta.url);
+const worker: WorkerOf<typeof solver> = new URL('./compress.worker.ts', import.meta.url);
 const { positionals, values } = parseArgs({
   allowPositionals: true,
   options: { workers: { type: 'string' }, 'retry-failed': { type: 'boolean' } },

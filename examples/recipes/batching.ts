@@ -9,7 +9,7 @@ let stored = 0;
 
 pullFrom(rows)
   .pipe(
-    insertInBatches(new URL('./insert.worker.js', import.meta.url)),
+    insertInBatches(new URL('./insert.worker.ts', import.meta.url)),
     mapAsync(async ({ row, error }) => {
       if (error === undefined) {
         stored++;

@@ -1,6 +1,6 @@
 import { expose } from 'comlink';
 import { createPool, type WorkerOf } from 'rearguard';
-import type solver from './call-main.worker.js';
+import type solver from './call-main.worker.ts';
 
 const prices: Record<string, number> = { tea: 3, cake: 4, soup: 6 };
 const api = { priceOf: (item: string) => prices[item] ?? 0 };
@@ -11,7 +11,7 @@ export type Api = typeof api;
 const channel = new BroadcastChannel(`prices-${Math.random()}`);
 expose(api, channel);
 
-const worker: WorkerOf<typeof solver> = new URL('./call-main.worker.js', import.meta.url);
+const worker: WorkerOf<typeof solver> = new URL('./call-main.worker.ts', import.meta.url);
 // A call that nobody answers waits for ever, so keep the timeout. A crash repeats a task's calls.
 const pool = createPool(worker, { size: 3, timeout: 30_000, workerData: channel.name });
 try {

@@ -1,6 +1,6 @@
 import { type Remote, wrap } from 'comlink';
 import { exposeSolver } from 'rearguard/worker';
-import type { Api } from './call-main.js';
+import type { Api } from './call-main.ts';
 
 let channel: InstanceType<typeof BroadcastChannel>;
 // Keep the proxy for as long as the worker lives, because all workers share one connection.

@@ -61,7 +61,7 @@ export function splitLines(chunk: Buffer): Line[] {
   });
 }
 
-/** Splits at line feeds. Node 24's `readLines()` also splits at U+2028, which JSON may contain. */
+/** Splits at line feeds. Node's `readLines()` also splits at U+2028, which JSON may contain. */
 function splitText(text: string): string[] {
   const parts = text.split('\n');
   if (parts.at(-1) === '') parts.pop();

@@ -1,8 +1,8 @@
 import { createPool, type WorkerOf } from 'rearguard';
 import { catchError, EMPTY, expand, from, mergeMap } from 'rxjs';
-import type solver from './page.worker.js';
+import type solver from './page.worker.ts';
 
-const worker: WorkerOf<typeof solver> = new URL('./page.worker.js', import.meta.url);
+const worker: WorkerOf<typeof solver> = new URL('./page.worker.ts', import.meta.url);
 // Do not set `maxQueue`: it would reject the pages that wait for the rate limit.
 const pool = createPool(worker, {
   concurrencyPerWorker: 4,

@@ -1,11 +1,11 @@
 import { randomUUID } from 'node:crypto';
 import { batch, pullFrom, saveWith, solveWith, type WorkerOf } from 'rearguard';
 import { lastValueFrom, reduce } from 'rxjs';
-import type solver from './csv.worker.js';
+import type solver from './csv.worker.ts';
 import { openOrders } from './orders-sqlite.ts';
 import { readCsv } from './read-csv.ts';
 
-const worker: WorkerOf<typeof solver> = new URL('./csv.worker.js', import.meta.url);
+const worker: WorkerOf<typeof solver> = new URL('./csv.worker.ts', import.meta.url);
 const [path = 'orders.csv', database = 'orders.db'] = process.argv.slice(2);
 const table = await openOrders(database, randomUUID());
 

@@ -1,5 +1,5 @@
 import { exposeSolver } from 'rearguard/worker';
-import type { Row } from './read-csv.js';
+import type { Row } from './read-csv.ts';
 
 export type Order = ReturnType<typeof toOrder>;
 

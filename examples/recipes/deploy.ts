@@ -4,7 +4,7 @@ import type { AddressInfo } from 'node:net';
 import { createPool } from 'rearguard';
 
 // With `size: 1`, a deployment that cannot start would leave the pool without a worker.
-const pool = createPool(new URL('./primes.worker.js', import.meta.url), { size: 2 });
+const pool = createPool(new URL('./primes.worker.ts', import.meta.url), { size: 2 });
 
 process.on('SIGHUP', () => {
   pool.recycleWorkers().then(

@@ -1,9 +1,9 @@
 import { mapAsync, pullFrom, solveWith, type WorkerOf } from 'rearguard';
 import { bufferCount, filter, lastValueFrom, reduce } from 'rxjs';
 import { lines, openInput, openOutput } from './chunks.ts';
-import type solver from './order.worker.js';
+import type solver from './order.worker.ts';
 
-const worker: WorkerOf<typeof solver> = new URL('./order.worker.js', import.meta.url);
+const worker: WorkerOf<typeof solver> = new URL('./order.worker.ts', import.meta.url);
 const [inputPath = 'orders.ndjson', outputPath = 'clean.ndjson'] = process.argv.slice(2);
 
 const input = await openInput(inputPath);

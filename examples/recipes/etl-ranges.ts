@@ -2,9 +2,9 @@ import { mapAsync, pullFrom, solveWith, type WorkerOf } from 'rearguard';
 import { lastValueFrom, reduce } from 'rxjs';
 import { openOutput } from './chunks.ts';
 import { pieces, statPlainFile } from './pieces.ts';
-import type solver from './range.worker.js';
+import type solver from './range.worker.ts';
 
-const worker: WorkerOf<typeof solver> = new URL('./range.worker.js', import.meta.url);
+const worker: WorkerOf<typeof solver> = new URL('./range.worker.ts', import.meta.url);
 const [inputPath = 'orders.ndjson', outputPath = 'clean.ndjson'] = process.argv.slice(2);
 
 // If the input is missing or unsuitable, fail before the output is overwritten.

@@ -4,11 +4,11 @@ import { fileJournal } from 'rearguard/journal';
 import { lastValueFrom, reduce } from 'rxjs';
 import { checkOutput, openOutput } from './chunks.ts';
 import { type Piece, pieces, statPlainFile } from './pieces.ts';
-import type solver from './range.worker.js';
+import type solver from './range.worker.ts';
 
 const RANGE_BYTES = 1024 * 1024;
 
-const worker: WorkerOf<typeof solver> = new URL('./range.worker.js', import.meta.url);
+const worker: WorkerOf<typeof solver> = new URL('./range.worker.ts', import.meta.url);
 const [inputPath = 'orders.ndjson', outputPath = 'clean.ndjson'] = process.argv.slice(2);
 
 // If either file is unsuitable, fail before a journal is created.

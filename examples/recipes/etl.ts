@@ -1,9 +1,9 @@
 import { mapAsync, pullFrom, solveWith, type WorkerOf } from 'rearguard';
 import { lastValueFrom, reduce } from 'rxjs';
-import type solver from './chunk.worker.js';
+import type solver from './chunk.worker.ts';
 import { chunks, openInput, openOutput } from './chunks.ts';
 
-const worker: WorkerOf<typeof solver> = new URL('./chunk.worker.js', import.meta.url);
+const worker: WorkerOf<typeof solver> = new URL('./chunk.worker.ts', import.meta.url);
 const [inputPath = 'orders.ndjson', outputPath = 'clean.ndjson'] = process.argv.slice(2);
 
 const input = await openInput(inputPath);

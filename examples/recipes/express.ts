@@ -2,9 +2,9 @@ import { once } from 'node:events';
 import type { AddressInfo } from 'node:net';
 import express from 'express';
 import { createPool, QueueFullError, TaskTimeoutError, type WorkerOf } from 'rearguard';
-import type solver from './primes.worker.js';
+import type solver from './primes.worker.ts';
 
-const worker: WorkerOf<typeof solver> = new URL('./primes.worker.js', import.meta.url);
+const worker: WorkerOf<typeof solver> = new URL('./primes.worker.ts', import.meta.url);
 const pool = createPool(worker, { maxQueue: 100, timeout: 2_000 });
 await pool.waitUntilReady();
 

@@ -1,6 +1,6 @@
 import { type WorkerOf, workerPool } from 'rearguard';
 import { lastValueFrom, toArray } from 'rxjs';
-import type solver from './fetch.worker.js';
+import type solver from './fetch.worker.ts';
 import { flakyServer } from './flaky-server.ts';
 
 const api = await flakyServer();
@@ -13,7 +13,7 @@ interface HttpError {
   readonly status?: number;
 }
 
-const worker: WorkerOf<typeof solver> = new URL('./fetch.worker.js', import.meta.url);
+const worker: WorkerOf<typeof solver> = new URL('./fetch.worker.ts', import.meta.url);
 const customers$ = workerPool({
   scheduler: urls,
   worker,

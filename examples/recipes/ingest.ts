@@ -16,9 +16,9 @@ import {
 import { fileJournal } from 'rearguard/journal';
 import { showProgress } from 'rearguard/terminal';
 import { concatAll, finalize } from 'rxjs';
-import type { Row, default as solver } from './paragraphs.worker.js';
+import type { Row, default as solver } from './paragraphs.worker.ts';
 
-const worker: WorkerOf<typeof solver> = new URL('./paragraphs.worker.js', import.meta.url);
+const worker: WorkerOf<typeof solver> = new URL('./paragraphs.worker.ts', import.meta.url);
 const [api = 'http://localhost:8080', input = 'input', output = 'rows.db'] = process.argv.slice(2);
 
 const db = new DatabaseSync(output, { timeout: 1_000 });
@@ -107,7 +107,7 @@ files$
     batch({ count: 20, maxWeight: 2_000, weight: tokensIn }),
     saving,
     finalize(() => {
-      const { count } = db.prepare('SELECT count(*) AS count FROM rejected').get();
+      const count = Number(db.prepare('SELECT count(*) AS count FROM rejected').get()?.count);
       db.close();
       if (count > 0) console.error(`Rows in the table "rejected": ${count}`);
       if (count > 0 || saving.status.failed > 0) process.exitCode ??= 1;

@@ -1,6 +1,6 @@
 import { batch, solveWith, type WorkerSource } from 'rearguard';
 import { concatAll, type OperatorFunction, pipe } from 'rxjs';
-import type { Row, RowResult } from './insert.worker.js';
+import type { Row, RowResult } from './insert.worker.ts';
 
 // `retry`, `timeout` and `deadLetters` would apply to a whole batch. A batch runs again after a
 // worker crash, so the insert must be safe to repeat. Do not replace `batch` with `bufferTime`,

@@ -1,9 +1,9 @@
 import { createPool, drainOnSignals, pullFrom, solveWith, type WorkerOf } from 'rearguard';
 import { showProgress } from 'rearguard/terminal';
 import { lastValueFrom, toArray } from 'rxjs';
-import type solvers from './sales.worker.js';
+import type solvers from './sales.worker.ts';
 
-const worker: WorkerOf<typeof solvers> = new URL('./sales.worker.js', import.meta.url);
+const worker: WorkerOf<typeof solvers> = new URL('./sales.worker.ts', import.meta.url);
 const regions = new Map([
   ['FR', 'Europe'],
   ['JP', 'Asia'],

@@ -9,6 +9,6 @@ const limitMib = Math.min(process.constrainedMemory() || Infinity, totalmem()) /
 const fitting = Math.floor((limitMib - MAIN_MIB) / WORKER_MIB);
 const size = Math.max(1, Math.min(fitting, availableParallelism()));
 
-const pool = createPool(new URL('./primes.worker.js', import.meta.url), { size });
+const pool = createPool(new URL('./primes.worker.ts', import.meta.url), { size });
 console.log(`${await pool.run(100)} primes, pool size ${size}`);
 await pool.close();

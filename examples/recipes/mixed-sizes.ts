@@ -1,8 +1,8 @@
 import { statSync } from 'node:fs';
 import { type WorkerOf, workerPool } from 'rearguard';
-import type solver from './records.worker.js';
+import type solver from './records.worker.ts';
 
-const worker: WorkerOf<typeof solver> = new URL('./records.worker.js', import.meta.url);
+const worker: WorkerOf<typeof solver> = new URL('./records.worker.ts', import.meta.url);
 const paths = process.argv.slice(2);
 const files = paths.map((path) => ({ path, large: statSync(path).size > 5_000_000 }));
 

@@ -1,8 +1,8 @@
 import { createPool, type WorkerOf } from 'rearguard';
 import { catchError, filter, groupBy, map, mergeMap, of, Subject, switchMap, tap } from 'rxjs';
-import type solver from './build.worker.js';
+import type solver from './build.worker.ts';
 
-const worker: WorkerOf<typeof solver> = new URL('./build.worker.js', import.meta.url);
+const worker: WorkerOf<typeof solver> = new URL('./build.worker.ts', import.meta.url);
 const pool = createPool(worker, { size: 1 });
 
 // Stands in for a file watcher.

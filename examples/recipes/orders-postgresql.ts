@@ -1,5 +1,5 @@
 import { Client } from 'pg';
-import type { Order } from './csv.worker.js';
+import type { Order } from './csv.worker.ts';
 
 export async function openOrders(url: string, run: string) {
   const db = new Client(url);

@@ -1,5 +1,5 @@
 import { DatabaseSync } from 'node:sqlite';
-import type { Order } from './csv.worker.js';
+import type { Order } from './csv.worker.ts';
 
 export async function openOrders(path: string, run: string) {
   const db = new DatabaseSync(path, { timeout: 5_000 });

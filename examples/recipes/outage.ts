@@ -3,7 +3,7 @@ import { createServer } from 'node:http';
 import type { AddressInfo } from 'node:net';
 import { type WorkerOf, workerPool } from 'rearguard';
 import { count, lastValueFrom } from 'rxjs';
-import type solver from './outage.worker.js';
+import type solver from './outage.worker.ts';
 
 // This service has no order 13. Midway, it drops two connections and then answers twice with 503.
 let requests = 0;
@@ -16,7 +16,7 @@ const service = createServer((request, response) => {
 await once(service.listen(0, '127.0.0.1'), 'listening');
 const { port } = service.address() as AddressInfo;
 
-const worker: WorkerOf<typeof solver> = new URL('./outage.worker.js', import.meta.url);
+const worker: WorkerOf<typeof solver> = new URL('./outage.worker.ts', import.meta.url);
 const orders$ = workerPool({
   scheduler: Array.from({ length: 200 }, (_, id) => `http://127.0.0.1:${port}/orders/${id}`),
   worker,

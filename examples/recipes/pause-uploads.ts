@@ -1,7 +1,7 @@
 import { mapAsync, pullFrom, RetryAfterError, solveWith, type WorkerOf } from 'rearguard';
-import type solver from './primes.worker.js';
+import type solver from './primes.worker.ts';
 
-const worker: WorkerOf<typeof solver> = new URL('./primes.worker.js', import.meta.url);
+const worker: WorkerOf<typeof solver> = new URL('./primes.worker.ts', import.meta.url);
 let isPaused = false;
 
 async function upload(primes: number) {

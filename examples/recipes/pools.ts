@@ -1,8 +1,8 @@
 import { crc32 } from 'node:zlib';
 import { createPool, type WorkerOf } from 'rearguard';
-import type solvers from './visits.worker.js';
+import type solvers from './visits.worker.ts';
 
-const worker: WorkerOf<typeof solvers> = new URL('./visits.worker.js', import.meta.url);
+const worker: WorkerOf<typeof solvers> = new URL('./visits.worker.ts', import.meta.url);
 
 export const pools = Array.from({ length: 3 }, () => createPool(worker, { size: 1 }));
 

@@ -1,6 +1,6 @@
 import { createPool } from 'rearguard';
 
-const pool = createPool(new URL('./steps.worker.js', import.meta.url));
+const pool = createPool(new URL('./steps.worker.ts', import.meta.url));
 
 async function runUntilStalled(durations: number[]) {
   const controller = new AbortController();

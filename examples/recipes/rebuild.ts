@@ -3,9 +3,9 @@ import { join } from 'node:path';
 import { saveWith, type WorkerOf, workerPool } from 'rearguard';
 import { fileJournal } from 'rearguard/journal';
 import { count, lastValueFrom } from 'rxjs';
-import type solver from './rebuild.worker.js';
+import type solver from './rebuild.worker.ts';
 
-const worker: WorkerOf<typeof solver> = new URL('./rebuild.worker.js', import.meta.url);
+const worker: WorkerOf<typeof solver> = new URL('./rebuild.worker.ts', import.meta.url);
 const names = new Set((await readdir('input')).filter((name) => name.endsWith('.json')));
 await mkdir('output', { recursive: true });
 

@@ -2,9 +2,9 @@ import { MeterProvider, PeriodicExportingMetricReader } from '@opentelemetry/sdk
 import { mapAsync, pullFrom, solveWith, type WorkerOf } from 'rearguard';
 import { lastValueFrom } from 'rxjs';
 import { exporter } from './metric-exporter.ts';
-import type solver from './primes.worker.js';
+import type solver from './primes.worker.ts';
 
-const worker: WorkerOf<typeof solver> = new URL('./primes.worker.js', import.meta.url);
+const worker: WorkerOf<typeof solver> = new URL('./primes.worker.ts', import.meta.url);
 const provider = new MeterProvider({ readers: [new PeriodicExportingMetricReader({ exporter })] });
 
 // For the demonstration, the second save triggers an export, and the third always fails.

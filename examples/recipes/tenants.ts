@@ -1,9 +1,9 @@
 import { batch, createPool, mapAsync, pullFrom, solveWith, type WorkerOf } from 'rearguard';
 import { lastValueFrom, mergeMap, Subject } from 'rxjs';
-import type solver from './primes.worker.js';
+import type solver from './primes.worker.ts';
 import { nextTask, printUnsaved, save, type Tenant } from './tenant-database.ts';
 
-const worker: WorkerOf<typeof solver> = new URL('./primes.worker.js', import.meta.url);
+const worker: WorkerOf<typeof solver> = new URL('./primes.worker.ts', import.meta.url);
 const pool = createPool(worker, { queueCapacity: 200 });
 const tenants$ = new Subject<Tenant>();
 let isStopping = false;

@@ -4,7 +4,7 @@ import { join } from 'node:path';
 import { Jimp } from 'jimp';
 import { workerPool } from 'rearguard';
 import { lastValueFrom, toArray } from 'rxjs';
-import type { Photo } from './thumbnail.worker.js';
+import type { Photo } from './thumbnail.worker.ts';
 
 /** Creates a folder with sample photos. */
 const folder = await mkdtemp(join(tmpdir(), 'photos-'));
@@ -28,7 +28,7 @@ async function* photos(): AsyncGenerator<Photo> {
 
 const thumbnails$ = workerPool({
   scheduler: photos,
-  worker: new URL('./thumbnail.worker.js', import.meta.url),
+  worker: new URL('./thumbnail.worker.ts', import.meta.url),
   queueCapacity: 8,
   // A transferred task cannot be retried. For retries, send the name and let the worker read it.
   transferList: ({ bytes }: Photo) => [bytes.buffer],

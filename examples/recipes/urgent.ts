@@ -1,7 +1,7 @@
 import { createPool, mapAsync, pullFrom } from 'rearguard';
 import { filter, firstValueFrom, lastValueFrom } from 'rxjs';
 
-const pool = createPool(new URL('./primes.worker.js', import.meta.url), { size: 1 });
+const pool = createPool(new URL('./primes.worker.ts', import.meta.url), { size: 1 });
 
 async function count(name: string, priority: number, signal?: AbortSignal) {
   await pool.run(500_000, { priority, signal });

@@ -1,6 +1,6 @@
 import { fromDemand, type WorkerOf, workerPool } from 'rearguard';
 import { concatAll, concatMap, lastValueFrom, reduce, takeWhile } from 'rxjs';
-import type solver from './words.worker.js';
+import type solver from './words.worker.ts';
 
 const table = Array.from({ length: 5_000 }, (_, row) => `row number ${row}`);
 
@@ -17,7 +17,7 @@ const rows = fromDemand<string>((demand$) =>
   ),
 );
 
-const worker: WorkerOf<typeof solver> = new URL('./words.worker.js', import.meta.url);
+const worker: WorkerOf<typeof solver> = new URL('./words.worker.ts', import.meta.url);
 const counts$ = workerPool({
   scheduler: rows,
   worker,

@@ -1,6 +1,6 @@
 import { EventEmitter, once } from 'node:events';
 import { createPool, pullFrom, solveWith, type WorkerOf } from 'rearguard';
-import type solver from './words.worker.js';
+import type solver from './words.worker.ts';
 
 const queue = new EventEmitter();
 
@@ -13,7 +13,7 @@ async function* messages(_from: number, signal: AbortSignal) {
   }
 }
 
-const worker: WorkerOf<typeof solver> = new URL('./words.worker.js', import.meta.url);
+const worker: WorkerOf<typeof solver> = new URL('./words.worker.ts', import.meta.url);
 const pool = createPool(worker);
 
 const counts$ = pullFrom(messages).pipe(solveWith(pool));

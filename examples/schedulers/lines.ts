@@ -2,7 +2,7 @@ import { open } from 'node:fs/promises';
 import { fileURLToPath } from 'node:url';
 import { type WorkerOf, workerPool } from 'rearguard';
 import { lastValueFrom, reduce } from 'rxjs';
-import type solver from './words.worker.js';
+import type solver from './words.worker.ts';
 
 async function* lines(path: string) {
   const file = await open(path);
@@ -13,7 +13,7 @@ async function* lines(path: string) {
   }
 }
 
-const worker: WorkerOf<typeof solver> = new URL('./words.worker.js', import.meta.url);
+const worker: WorkerOf<typeof solver> = new URL('./words.worker.ts', import.meta.url);
 const counts$ = workerPool({
   scheduler: () => lines(fileURLToPath(import.meta.url)),
   worker,

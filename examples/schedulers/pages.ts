@@ -1,6 +1,6 @@
 import { type WorkerOf, workerPool } from 'rearguard';
 import { lastValueFrom, reduce } from 'rxjs';
-import type solver from './words.worker.js';
+import type solver from './words.worker.ts';
 
 /** Simulates a paged API or a database cursor. */
 async function fetchPage(number: number): Promise<{ texts: string[]; isLast: boolean }> {
@@ -15,7 +15,7 @@ async function* texts() {
   }
 }
 
-const worker: WorkerOf<typeof solver> = new URL('./words.worker.js', import.meta.url);
+const worker: WorkerOf<typeof solver> = new URL('./words.worker.ts', import.meta.url);
 const counts$ = workerPool({
   scheduler: texts,
   worker,

@@ -1,6 +1,6 @@
 import { pullFrom, type WorkerOf, workerPool } from 'rearguard';
 import { concatAll, lastValueFrom } from 'rxjs';
-import type solver from './words.worker.js';
+import type solver from './words.worker.ts';
 
 /** Simulates a list that forgets what it hands out, as with LPOP in Redis. */
 const list = Array.from({ length: 1_000 }, (_, index) => `text number ${index}`);
@@ -18,7 +18,7 @@ async function* pages() {
 
 let saved = 0;
 
-const worker: WorkerOf<typeof solver> = new URL('./words.worker.js', import.meta.url);
+const worker: WorkerOf<typeof solver> = new URL('./words.worker.ts', import.meta.url);
 const counts$ = workerPool({
   scheduler: pullFrom(pages, { onDropped: putBack }).pipe(concatAll()),
   worker,

@@ -1,8 +1,8 @@
 import { createPool, pullFrom, solveWith, type WorkerOf } from 'rearguard';
 import { lastValueFrom, toArray } from 'rxjs';
-import type solver from './row.worker.js';
+import type solver from './row.worker.ts';
 
-const worker: WorkerOf<typeof solver> = new URL('./row.worker.js', import.meta.url);
+const worker: WorkerOf<typeof solver> = new URL('./row.worker.ts', import.meta.url);
 const pool = createPool(worker, { size: 1 });
 
 /** Simulates a parser that reuses one object for all rows. */

@@ -1,9 +1,9 @@
 import { readdirSync, watch } from 'node:fs';
 import { drainOnSignals, type WorkerOf, workerPool } from 'rearguard';
 import { map, Observable } from 'rxjs';
-import type solver from './gzip-file.worker.js';
+import type solver from './gzip-file.worker.ts';
 
-const worker: WorkerOf<typeof solver> = new URL('./gzip-file.worker.js', import.meta.url);
+const worker: WorkerOf<typeof solver> = new URL('./gzip-file.worker.ts', import.meta.url);
 const [input = 'in', output = 'out'] = process.argv.slice(2);
 
 const names$ = new Observable<string>((subscriber) => {

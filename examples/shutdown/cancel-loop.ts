@@ -1,7 +1,7 @@
 import { createPool, type WorkerOf } from 'rearguard';
-import type solver from './cancel-loop.worker.js';
+import type solver from './cancel-loop.worker.ts';
 
-const worker: WorkerOf<typeof solver> = new URL('./cancel-loop.worker.js', import.meta.url);
+const worker: WorkerOf<typeof solver> = new URL('./cancel-loop.worker.ts', import.meta.url);
 const pool = createPool(worker, { size: 1 });
 await pool.waitUntilReady();
 

@@ -2,9 +2,9 @@ import { setTimeout as sleep } from 'node:timers/promises';
 import { drainOnSignals, mapAsync, type WorkerOf, workerPool } from 'rearguard';
 import { showProgress } from 'rearguard/terminal';
 import { bufferCount } from 'rxjs';
-import type solver from './words.worker.js';
+import type solver from './words.worker.ts';
 
-const worker: WorkerOf<typeof solver> = new URL('./words.worker.js', import.meta.url);
+const worker: WorkerOf<typeof solver> = new URL('./words.worker.ts', import.meta.url);
 let done = 0;
 let saved = 0;
 

@@ -17,9 +17,9 @@ import {
   tap,
   timer,
 } from 'rxjs';
-import type solver from './words.worker.js';
+import type solver from './words.worker.ts';
 
-const worker: WorkerOf<typeof solver> = new URL('./words.worker.js', import.meta.url);
+const worker: WorkerOf<typeof solver> = new URL('./words.worker.ts', import.meta.url);
 const newPool = () => createPool(worker, { size: 1, queueCapacity: 2 });
 type Pool = ReturnType<typeof newPool>;
 

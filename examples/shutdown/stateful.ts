@@ -1,7 +1,7 @@
 import { createPool, type WorkerOf } from 'rearguard';
-import type solver from './stateful.worker.js';
+import type solver from './stateful.worker.ts';
 
-const worker: WorkerOf<typeof solver> = new URL('./stateful.worker.js', import.meta.url);
+const worker: WorkerOf<typeof solver> = new URL('./stateful.worker.ts', import.meta.url);
 const pool = createPool(worker, { size: 1 });
 
 // Cancel a long task as soon as it has begun.

@@ -1,5 +1,5 @@
 import { createPool, type WorkerOf } from 'rearguard';
-import type solver from './primes.worker.js';
+import type solver from './primes.worker.ts';
 import url from './primes.worker.ts?worker&url';
 
 const code = `import ${JSON.stringify(new URL(url, import.meta.url))}`;

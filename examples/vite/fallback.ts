@@ -1,5 +1,5 @@
 import { createPool, type WorkerOf } from 'rearguard';
-import type solver from './primes.worker.js';
+import type solver from './primes.worker.ts';
 
 const worker: WorkerOf<typeof solver> = () =>
   new Worker(new URL('./primes.worker.ts', import.meta.url), { type: 'module' });
@@ -14,7 +14,7 @@ export async function openPool() {
     await pool.terminate().catch(() => {});
   }
 
-  const { default: inline } = await import('./primes.worker.js');
+  const { default: inline } = await import('./primes.worker.ts');
   const solve: typeof inline.solve = async (task, context) => {
     await new Promise((resolve) => setTimeout(resolve));
     return inline.solve(task, context);

@@ -1,5 +1,5 @@
 import { createPool, type WorkerOf } from 'rearguard';
-import type solver from './primes.worker.js';
+import type solver from './primes.worker.ts';
 import PrimesWorker from './primes.worker.ts?worker&inline';
 
 const worker: WorkerOf<typeof solver> = () => new PrimesWorker();

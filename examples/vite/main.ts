@@ -3,7 +3,7 @@ import { defer, switchMap } from 'rxjs';
 const bar = document.querySelector('progress') as HTMLProgressElement;
 const output = document.querySelector('output') as HTMLOutputElement;
 
-defer(() => import('./primes.js'))
+defer(() => import('./primes.ts'))
   .pipe(switchMap(({ countPrimes }) => countPrimes()))
   .subscribe(({ sum, progress }) => {
     bar.value = progress;

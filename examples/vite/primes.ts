@@ -1,6 +1,6 @@
 import { type WorkerOf, workerPool } from 'rearguard';
 import { map, type Observable, scan } from 'rxjs';
-import type solver from './primes.worker.js';
+import type solver from './primes.worker.ts';
 
 const worker: WorkerOf<typeof solver> = () =>
   new Worker(new URL('./primes.worker.ts', import.meta.url), { type: 'module' });

@@ -1,7 +1,7 @@
 import { createPool, pullFrom, solveWith, type WorkerOf } from 'rearguard';
 import { distinct, type Observable, switchMap } from 'rxjs';
-import type solver from './tile.worker.js';
-import type { Tile } from './tile.worker.js';
+import type solver from './tile.worker.ts';
+import type { Tile } from './tile.worker.ts';
 
 const worker: WorkerOf<typeof solver> = () =>
   new Worker(new URL('./tile.worker.ts', import.meta.url), { type: 'module' });

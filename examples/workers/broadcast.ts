@@ -1,7 +1,7 @@
 import { createPool, type WorkerOf } from 'rearguard';
-import type solver from './greeting.worker.js';
+import type solver from './greeting.worker.ts';
 
-const worker: WorkerOf<typeof solver> = new URL('./greeting.worker.js', import.meta.url);
+const worker: WorkerOf<typeof solver> = new URL('./greeting.worker.ts', import.meta.url);
 const pool = createPool(worker, { size: 2 });
 
 console.log(await pool.run('Ada'));

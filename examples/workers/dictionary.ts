@@ -1,7 +1,7 @@
 import { createPool, type WorkerOf } from 'rearguard';
-import type solver from './dictionary.worker.js';
+import type solver from './dictionary.worker.ts';
 
-const worker: WorkerOf<typeof solver> = new URL('./dictionary.worker.js', import.meta.url);
+const worker: WorkerOf<typeof solver> = new URL('./dictionary.worker.ts', import.meta.url);
 const pool = createPool(worker, {
   size: 2,
   workerData: ['lantern', 'rearguard'],

@@ -1,7 +1,7 @@
 import { type WorkerOf, workerPool } from 'rearguard';
-import type solver from './divide.worker.js';
+import type solver from './divide.worker.ts';
 
-const worker: WorkerOf<typeof solver> = new URL('./divide.worker.js', import.meta.url);
+const worker: WorkerOf<typeof solver> = new URL('./divide.worker.ts', import.meta.url);
 
 workerPool({
   scheduler: [7, 8, 0, 9],

@@ -1,8 +1,8 @@
 import { createPool, pullFrom, solveWith, type WorkerOf } from 'rearguard';
 import { lastValueFrom, map, take, toArray } from 'rxjs';
-import type solver from './divisors.worker.js';
+import type solver from './divisors.worker.ts';
 
-const worker: WorkerOf<typeof solver> = new URL('./divisors.worker.js', import.meta.url);
+const worker: WorkerOf<typeof solver> = new URL('./divisors.worker.ts', import.meta.url);
 const pool = createPool(worker, { size: 2 });
 
 const all$ = pullFrom([6, 28]).pipe(solveWith(pool), toArray());

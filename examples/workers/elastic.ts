@@ -1,9 +1,9 @@
 import { setTimeout as sleep } from 'node:timers/promises';
 import { createPool, type WorkerOf } from 'rearguard';
 import { firstValueFrom } from 'rxjs';
-import type solver from './sleep.worker.js';
+import type solver from './sleep.worker.ts';
 
-const worker: WorkerOf<typeof solver> = new URL('./sleep.worker.js', import.meta.url);
+const worker: WorkerOf<typeof solver> = new URL('./sleep.worker.ts', import.meta.url);
 const pool = createPool(worker, {
   size: { min: 0, max: 3 },
   idleTimeout: 50,

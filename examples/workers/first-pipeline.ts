@@ -1,8 +1,8 @@
 import { pullFrom, solveWith, type WorkerOf } from 'rearguard';
 import { map, reduce } from 'rxjs';
-import type solver from './words.worker.js';
+import type solver from './words.worker.ts';
 
-const worker: WorkerOf<typeof solver> = new URL('./words.worker.js', import.meta.url);
+const worker: WorkerOf<typeof solver> = new URL('./words.worker.ts', import.meta.url);
 
 pullFrom(['one task', 'and another task'])
   .pipe(

@@ -1,7 +1,7 @@
 import { createPool, type WorkerOf } from 'rearguard';
-import type solver from './invert.worker.js';
+import type solver from './invert.worker.ts';
 
-const worker: WorkerOf<typeof solver> = new URL('./invert.worker.js', import.meta.url);
+const worker: WorkerOf<typeof solver> = new URL('./invert.worker.ts', import.meta.url);
 const pool = createPool(worker, { size: 1 });
 
 const image = new Uint8Array(1_000_000).fill(1);

@@ -1,7 +1,7 @@
 import { createPool, WorkerLostError, type WorkerOf } from 'rearguard';
-import type solver from './fragile.worker.js';
+import type solver from './fragile.worker.ts';
 
-const worker: WorkerOf<typeof solver> = new URL('./fragile.worker.js', import.meta.url);
+const worker: WorkerOf<typeof solver> = new URL('./fragile.worker.ts', import.meta.url);
 const pool = createPool(worker, { size: 2, isolation: 'process' });
 
 console.log(await pool.run('a picture'));

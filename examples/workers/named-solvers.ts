@@ -1,7 +1,7 @@
 import { createPool, pullFrom, solveWith, type WorkerOf } from 'rearguard';
-import type solvers from './text.worker.js';
+import type solvers from './text.worker.ts';
 
-const worker: WorkerOf<typeof solvers> = new URL('./text.worker.js', import.meta.url);
+const worker: WorkerOf<typeof solvers> = new URL('./text.worker.ts', import.meta.url);
 const pool = createPool(worker);
 
 console.log(await pool.solver('hash').run('to be'));

@@ -1,6 +1,6 @@
 import { createPool, spreadArgs, type WorkerOf } from 'rearguard';
 
-const worker: WorkerOf<typeof import('./arithmetic.ts')> = new URL('./arithmetic.js', import.meta.url);
+const worker: WorkerOf<typeof import('./arithmetic.ts')> = new URL('./arithmetic.ts', import.meta.url);
 const open = () => createPool(spreadArgs(worker), { size: 1 });
 export type ArithmeticPool = ReturnType<typeof open>;
 

@@ -1,8 +1,8 @@
 import { createPool, solveWith, type WorkerOf } from 'rearguard';
 import { firstValueFrom, of } from 'rxjs';
-import type solver from './words.worker.js';
+import type solver from './words.worker.ts';
 
-const worker: WorkerOf<typeof solver> = new URL('./words.worker.js', import.meta.url);
+const worker: WorkerOf<typeof solver> = new URL('./words.worker.ts', import.meta.url);
 const pool = createPool(worker, {
   size: 1,
   recycle: { maxTasks: 1_000, maxHeapMb: 512 },

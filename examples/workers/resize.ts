@@ -1,8 +1,8 @@
 import { createPool, type WorkerOf } from 'rearguard';
 import { firstValueFrom } from 'rxjs';
-import type solver from './sleep.worker.js';
+import type solver from './sleep.worker.ts';
 
-const worker: WorkerOf<typeof solver> = new URL('./sleep.worker.js', import.meta.url);
+const worker: WorkerOf<typeof solver> = new URL('./sleep.worker.ts', import.meta.url);
 const pool = createPool(worker, { size: 1 });
 
 pool.resize(3);

@@ -1,7 +1,7 @@
 import { createPool, sharedPool, type WorkerOf } from 'rearguard';
-import type solver from './words.worker.js';
+import type solver from './words.worker.ts';
 
-const worker: WorkerOf<typeof solver> = new URL('./words.worker.js', import.meta.url);
+const worker: WorkerOf<typeof solver> = new URL('./words.worker.ts', import.meta.url);
 
 /** A development server runs this module again after each change, and gets the same pool. */
 const words = () => sharedPool('words', () => createPool(worker, { size: 2 }));

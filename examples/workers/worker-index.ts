@@ -1,7 +1,7 @@
 import { createPool, type WorkerOf } from 'rearguard';
-import type solver from './worker-index.worker.js';
+import type solver from './worker-index.worker.ts';
 
-const worker: WorkerOf<typeof solver> = new URL('./worker-index.worker.js', import.meta.url);
+const worker: WorkerOf<typeof solver> = new URL('./worker-index.worker.ts', import.meta.url);
 const pool = createPool(worker, { size: 2, workerData: ['gpu:0', 'gpu:1'] });
 await pool.waitUntilReady();
 

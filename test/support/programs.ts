@@ -33,9 +33,8 @@ export function start(
 export const startWithIpc = (file: URL, args: readonly string[] = [], settings: NodeJS.ProcessEnv = {}): Running =>
   start('node', [fileURLToPath(file), ...args], ROOT, settings, { ipc: true, dieWithParent: true });
 
-/** Starts an example as built, by its path in the repository. */
-export const startExample = (file: string, ...args: string[]): Running =>
-  start('node', [join(ROOT, 'build', file), ...args]);
+/** Starts an example as a user does, by its path in the repository. */
+export const startExample = (file: string, ...args: string[]): Running => start('node', [join(ROOT, file), ...args]);
 
 export const runExample = (file: string, ...args: string[]): Promise<Ending> => startExample(file, ...args).ended;
 

@@ -16,7 +16,7 @@ spec:
         - name: primes
           image: registry.example/primes:1
           # Start Node itself as the first process: npm or a shell may not forward SIGTERM.
-          command: [node, build/service.js]
+          command: [node, service.ts]
           ports:
             - containerPort: 8080
           readinessProbe:

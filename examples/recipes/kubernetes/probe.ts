@@ -1,7 +1,7 @@
 import { createPool, type WorkerOf } from 'rearguard';
-import type solver from '../primes.worker.js';
+import type solver from '../primes.worker.ts';
 
-const worker: WorkerOf<typeof solver> = new URL('../primes.worker.js', import.meta.url);
+const worker: WorkerOf<typeof solver> = new URL('../primes.worker.ts', import.meta.url);
 const pool = createPool(worker);
 
 // If this task fails, the process exits before it is ready.

@@ -1,14 +1,14 @@
 import { createServer } from 'node:http';
 import type { AddressInfo } from 'node:net';
 import { drainOnSignals, type WorkerOf, workerPool } from 'rearguard';
-import type solver from '../primes.worker.js';
+import type solver from '../primes.worker.ts';
 
 /** Simulates a queue of jobs that is never empty. */
 async function* jobs() {
   for (let job = 1; ; job++) yield 10_000 + (job % 10);
 }
 
-const worker: WorkerOf<typeof solver> = new URL('../primes.worker.js', import.meta.url);
+const worker: WorkerOf<typeof solver> = new URL('../primes.worker.ts', import.meta.url);
 const primes$ = workerPool({
   scheduler: jobs,
   worker,

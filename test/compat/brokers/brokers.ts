@@ -38,7 +38,7 @@ export interface Broker {
 export const LONG_LEASE_MS = 3_600_000;
 
 export const rabbitMq = (type: 'classic' | 'quorum'): Broker => ({
-  program: 'rabbitmq.js',
+  program: 'rabbitmq.ts',
   settings: { QUEUE_TYPE: type },
   returnsAtExit: true,
   start: startRabbitMq,
@@ -74,7 +74,7 @@ export const rabbitMq = (type: 'classic' | 'quorum'): Broker => ({
 });
 
 export const redis: Broker = {
-  program: 'redis.js',
+  program: 'redis.ts',
   start: startRedis as () => Promise<Server>,
   url: (port) => `redis://127.0.0.1:${port}`,
   async inspect(url) {
@@ -104,7 +104,7 @@ export const redis: Broker = {
 };
 
 export const postgreSql: Broker = {
-  program: 'postgresql.js',
+  program: 'postgresql.ts',
   start: startPostgreSql,
   url: (port) => `postgres://test@127.0.0.1:${port}/postgres`,
   async inspect(url) {

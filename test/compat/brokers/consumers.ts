@@ -14,7 +14,7 @@ export const bodyOf = (id: number): string => JSON.stringify({ id, text: 'word '
 
 /** A project with the files in the guide and their packages. */
 export function createGuideProject(): string {
-  const home = newProject(join(ROOT, 'build/examples/brokers'));
+  const home = newProject(join(ROOT, 'examples/brokers'));
   symlinkSync(join(ROOT, 'node_modules/rxjs'), join(home, 'node_modules/rxjs'));
   for (const name of ['amqplib', 'ioredis', 'pg']) {
     symlinkSync(join(ROOT, 'test/compat/node_modules', name), join(home, 'node_modules', name));

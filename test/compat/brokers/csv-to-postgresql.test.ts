@@ -8,7 +8,7 @@ import { expect, it, onTestFinished } from 'vitest';
 import { newProject, ROOT, start } from '../../support/programs.js';
 import { postgreSql } from './brokers.js';
 
-const RECIPES = join(ROOT, 'build/examples/recipes');
+const RECIPES = join(ROOT, 'examples/recipes');
 const SAMPLE = readFileSync(join(RECIPES, 'orders.csv'), 'utf8');
 
 async function newDatabase() {
@@ -22,8 +22,8 @@ async function newDatabase() {
   for (const from of ['node_modules/rxjs', 'node_modules/papaparse', 'test/compat/node_modules/pg']) {
     symlinkSync(join(ROOT, from), join(home, from.replace('test/compat/', '')), 'junction');
   }
-  const program = join(home, 'csv-to-database.js');
-  writeFileSync(program, readFileSync(program, 'utf8').replace('./orders-sqlite.js', './orders-postgresql.js'));
+  const program = join(home, 'csv-to-database.ts');
+  writeFileSync(program, readFileSync(program, 'utf8').replace('./orders-sqlite.ts', './orders-postgresql.ts'));
   const text = 'SELECT id, customer, date::text, cents::int FROM orders ORDER BY id COLLATE "C"';
   return {
     client,

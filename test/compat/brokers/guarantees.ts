@@ -30,11 +30,11 @@ interface Round {
   readonly saves: number;
 }
 
-function randomRounds(signals: Round['signal'][]): Round[] {
+async function randomRounds(signals: Round['signal'][]): Promise<Round[]> {
   const seed = Number(process.env.SEED ?? randomInt(2 ** 31));
   onTestFailed(() => console.error(`to get the same signals again, set SEED=${seed}`));
   const moment = fc.record({ victim: fc.constantFrom(0, 1), saves: fc.integer({ min: 1, max: SAVES_IN_A_ROUND }) });
-  const moments = fc.sample(fc.noBias(moment), { seed, numRuns: signals.length });
+  const moments = await fc.sample(fc.noBias(moment), { seed, numRuns: signals.length });
   return moments.map((each, round) => ({ ...each, signal: signals[round] as Round['signal'] }));
 }
 
@@ -103,7 +103,7 @@ export function testGuarantees(broker: Broker): { url(): string; queue(): Inspec
   it('each message is acknowledged, none before it is saved, and only kill -9 makes one run twice', async () => {
     const consumers = new Consumers();
     const withLease = (ms: number) => () => consumers.start(broker.program, settings(ms));
-    const rounds = randomRounds(['SIGTERM', 'SIGTERM', 'SIGKILL', 'SIGTERM', 'SIGKILL']);
+    const rounds = await randomRounds(['SIGTERM', 'SIGTERM', 'SIGKILL', 'SIGTERM', 'SIGKILL']);
     await queue.publish(ids(MESSAGES).map(bodyOf));
 
     // With only SIGTERM, each solved message was solved once, saved and acknowledged. The rest are available

@@ -26,7 +26,7 @@ it('a paused consumer has no open statement or transaction that a timeout of the
 
 it('with an offset: a run after kill -9 continues at the first row that is not saved', async () => {
   const consumers = new Consumers();
-  const startOne = (saves: number) => consumers.start('offset.js', { BROKER_URL: url() }, saves);
+  const startOne = (saves: number) => consumers.start('offset.ts', { BROKER_URL: url() }, saves);
   // Row 24 fails before its turn, and must not move the offset. Even one worker gets eight rows ahead of a stalled save.
   await queue().publish(ids(130).map((id) => (id === 24 ? 'no JSON' : bodyOf(id))));
   const first = await startOne(20);

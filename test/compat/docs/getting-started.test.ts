@@ -6,7 +6,7 @@ import { read } from './pages.js';
 
 test('save.ts saves every result', async () => {
   const folder = temporaryFolder();
-  const ending = await start('node', [join(ROOT, 'build/examples/getting-started/save.js')], folder).ended;
+  const ending = await start('node', [join(ROOT, 'examples/getting-started/save.ts')], folder).ended;
   expect(ending).toMatchObject({ code: 0, stderr: '' });
   expect(readFileSync(join(folder, 'primes.csv'), 'utf8')).toBe('limit,count\n10,4\n100,25\n1000,168\n');
   const shown = /```text\n(Saved [^`]+)```/.exec(read('docs/getting-started.md'))?.[1];

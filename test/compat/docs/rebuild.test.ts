@@ -13,7 +13,7 @@ async function builtFolder() {
   const home = temporaryFolder();
   const input = (name = '') => join(home, 'input', name);
   const output = (name = '') => join(home, 'output', name);
-  const run = () => start('node', [join(ROOT, 'build/examples/recipes/rebuild.js')], home).ended;
+  const run = () => start('node', [join(ROOT, 'examples/recipes/rebuild.ts')], home).ended;
   const outputs = () =>
     Object.fromEntries(
       readdirSync(output())

@@ -6,7 +6,7 @@ import { ROOT, start, temporaryFolder } from '../../support/programs.js';
 test('the example of saveWith delivers its results until a write has succeeded, and then no more', async () => {
   const folder = temporaryFolder();
   const output = join(folder, 'counts.txt');
-  const run = () => start('node', [join(ROOT, 'build/examples/journal/save-with.js')], folder).ended;
+  const run = () => start('node', [join(ROOT, 'examples/journal/save-with.ts')], folder).ended;
   const savedCounts = () => readFileSync(output, 'utf8').trimEnd().split('\n').sort();
 
   // A folder in the place of the file makes the write fail.

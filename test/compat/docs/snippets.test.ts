@@ -1,4 +1,4 @@
-import { existsSync, readdirSync } from 'node:fs';
+import { readdirSync } from 'node:fs';
 import { posix } from 'node:path';
 import { fileURLToPath } from 'node:url';
 import { describe, expect, it } from 'vitest';
@@ -40,7 +40,7 @@ it.each(OUTPUTS)('%s is what its example prints', async (file) => {
 });
 
 it('stdin.ts reads piped input', async () => {
-  const program = fileURLToPath(new URL('build/examples/schedulers/stdin.js', root));
+  const program = fileURLToPath(new URL('examples/schedulers/stdin.ts', root));
   const { stdout } = await runProgram(process.execPath, [program], { input: 'two words\nand three more\n' });
   expect(stdout).toBe('2\n3\n');
 });
@@ -79,9 +79,9 @@ it.each([
 
 /** The files that a program imports or starts as workers, by their paths from the root. */
 const neededBy = (file: string): string[] =>
-  [...read(file).matchAll(/(?:from |import |import\(|new URL\()'(\.[^']+)'/g)]
-    .map(([, path]) => beside(file, path as string))
-    .map((path) => (existsSync(new URL(path, root)) ? path : path.replace(/\.js$/, '.ts')));
+  [...read(file).matchAll(/(?:from |import |import\(|new URL\()'(\.[^']+)'/g)].map(([, path]) =>
+    beside(file, path as string),
+  );
 
 describe.each([...TOPICS, 'brokers', 'getting-started', 'nats', 'recipes'])('a copy of examples/%s', (topic) => {
   const files = filesIn(`examples/${topic}`, '.ts', '.js');
@@ -89,6 +89,11 @@ describe.each([...TOPICS, 'brokers', 'getting-started', 'nats', 'recipes'])('a c
 
   it('needs no file of another folder', () => {
     expect(needed.filter((file) => !file.startsWith(`examples/${topic}/`))).toEqual([]);
+  });
+
+  it('calls each TypeScript file by its real name', () => {
+    const compiledNames = needed.filter((file) => file.endsWith('.js') && !files.includes(file));
+    expect(compiledNames).toEqual([]);
   });
 
   it('has no worker that nothing uses or shows', () => {

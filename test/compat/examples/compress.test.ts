@@ -4,7 +4,7 @@ import { join } from 'node:path';
 import { expect, test } from 'vitest';
 import { ROOT, runExample, start, temporaryFolder } from '../../support/programs.js';
 
-const MAIN = 'examples/compress/main.js';
+const MAIN = 'examples/compress/main.ts';
 
 /** The arguments with which the start script runs Node. */
 const { scripts } = JSON.parse(readFileSync(join(ROOT, 'package.json'), 'utf8'));
@@ -54,7 +54,7 @@ test('continues after a file fails, and repeats only a part of a large folder on
 
 test('claims no speed-up for an empty folder, which is relative to where npm was called', async () => {
   const settings = { INIT_CWD: folderWith(0, 0) };
-  const { code, stdout, stderr } = await start('node', [join('build', MAIN), 'nested'], ROOT, settings).ended;
+  const { code, stdout, stderr } = await start('node', [MAIN, 'nested'], ROOT, settings).ended;
 
   expect(stdout).toContain('0 accepted = 0 done + 0 failed + 0 cancelled');
   expect(stdout).not.toContain('Speed-up');

@@ -26,7 +26,7 @@ test('visits every page once, however many pages link to it, and reports no erro
     'deep/index.html': link('b.html'),
     'nobody-leads-here.html': link('missing.html'),
   });
-  const { code, stdout, stderr } = await runExample('examples/crawl/main.js', folder);
+  const { code, stdout, stderr } = await runExample('examples/crawl/main.ts', folder);
   expect(stderr).toBe('');
   expect(stdout).toMatch(/^4 pages, 10 links, 0 broken, 1 external \(not checked\); \d+\.\d s\n$/);
   expect(code).toBe(0);
@@ -37,7 +37,7 @@ test('prints links to missing files and anchors', async () => {
     'index.html': link('a.html', 'gone.html', 'a.html#nowhere', '../outside.html'),
     'a.html': '<img src="picture.png">',
   });
-  const { code, stdout } = await runExample('examples/crawl/main.js', folder);
+  const { code, stdout } = await runExample('examples/crawl/main.ts', folder);
   expect(stdout.split('\n').slice(0, 4)).toEqual([
     'a.html: picture.png: no such file',
     'index.html: gone.html: no such file',
@@ -50,13 +50,13 @@ test('prints links to missing files and anchors', async () => {
 test('refuses a page in UTF-16, in which it would find no links', async () => {
   const folder = site({});
   writeFileSync(join(folder, 'index.html'), `\uFEFF${link('gone.html')}`, 'utf16le');
-  const { code, stderr } = await runExample('examples/crawl/main.js', folder);
+  const { code, stderr } = await runExample('examples/crawl/main.ts', folder);
   expect(stderr).toContain('index.html is not UTF-8 text');
   expect(code).toBe(1);
 });
 
 test('prints instructions if the site is missing', async () => {
-  const { code, stderr } = await runExample('examples/crawl/main.js', site({}));
+  const { code, stderr } = await runExample('examples/crawl/main.ts', site({}));
   expect(stderr).toContain('npm run docs');
   expect(code).toBe(2);
 });
@@ -64,7 +64,7 @@ test('prints instructions if the site is missing', async () => {
 test('follows a chain of pages in which each is linked only from the previous one', async () => {
   const pages = Array.from({ length: 200 }, (_, n) => [`${n}.html`, link(`${n + 1}.html`)]);
   const folder = site({ 'index.html': link('0.html'), ...Object.fromEntries(pages), '200.html': 'the end' });
-  const { stdout } = await runExample('examples/crawl/main.js', folder);
+  const { stdout } = await runExample('examples/crawl/main.ts', folder);
   expect(stdout).toMatch(/^202 pages, 201 links, 0 broken/);
 });
 
@@ -73,7 +73,7 @@ test.each([[[]], [['--processes']]])(
   async (flags) => {
     const paths = ['index.html', ...Array.from({ length: 29 }, (_, n) => `${n}.html`)];
     const folder = site(Object.fromEntries(paths.map((path) => [path, link(...paths, ...paths)])));
-    const { code, stdout } = await runExample('examples/crawl/main.js', ...flags, folder, './index.html');
+    const { code, stdout } = await runExample('examples/crawl/main.ts', ...flags, folder, './index.html');
     // The report counts the results of tasks, so a second visit would raise both numbers.
     expect(stdout).toMatch(/^30 pages, 1800 links, 0 broken/);
     expect(code).toBe(0);
@@ -98,7 +98,7 @@ test('the recipe requests each page once, and repeats only the requests that fai
   onTestFinished(() => server.close().closeAllConnections());
   const origin = `http://127.0.0.1:${(server.address() as AddressInfo).port}`;
 
-  const { code, stdout, stderr } = await runExample('examples/recipes/crawl.js', origin);
+  const { code, stdout, stderr } = await runExample('examples/recipes/crawl.ts', origin);
 
   expect(requests.sort()).toEqual(['/', '/about', '/down', '/down', '/down', '/gone', '/new', '/news', '/old']);
   const lines = stdout.replaceAll(origin, '').trim().split('\n');
@@ -109,6 +109,6 @@ test('the recipe requests each page once, and repeats only the requests that fai
 
 test('the child tasks of the recipe count every file of a tree once', async () => {
   const folder = site({ a: '1', 'b/c': '22', 'b/d/e': '4444', 'f/g': '88888888' });
-  const { stdout, stderr } = await runExample('examples/recipes/folder-size.js', folder);
+  const { stdout, stderr } = await runExample('examples/recipes/folder-size.ts', folder);
   expect({ stdout, stderr }).toEqual({ stdout: '15 bytes\n', stderr: '' });
 });

@@ -11,7 +11,7 @@ const compute: Record<string, (a: number, b: number) => number> = {
 };
 
 const run = async (...args: string[]) => {
-  const { code, stdout, stderr } = await runExample('examples/poor-mans-pool/main.js', '--fast', ...args);
+  const { code, stdout, stderr } = await runExample('examples/poor-mans-pool/main.ts', '--fast', ...args);
   const [lines = '', collected = ''] = stdout.split('\n\n');
   const [heading = '', list = ''] = collected.trimEnd().split('\n');
   const quorums = lines.split('\n').filter((line) => line.startsWith('quorum: '));
@@ -72,13 +72,13 @@ describe("poor man's pool", () => {
     [['--seed', 'x'], '--seed must be an integer of at least 0: got "x"\n'],
     [['--workers', '0'], '--workers must be an integer of at least 1: got "0"\n'],
   ])('rejects %j in one line', async (args, message) => {
-    const { code, stderr, stdout } = await runExample('examples/poor-mans-pool/main.js', ...args);
+    const { code, stderr, stdout } = await runExample('examples/poor-mans-pool/main.ts', ...args);
     expect({ code, stderr, stdout }).toEqual({ code: 2, stderr: message, stdout: '' });
   });
 });
 
 test('reports the pool overhead for five runs, each of which ends without polling', async () => {
-  const { code, stdout, stderr } = await runExample('examples/poor-mans-pool/cost.js');
+  const { code, stdout, stderr } = await runExample('examples/poor-mans-pool/cost.ts');
   const line = /^[\d,]{5,} tasks a second, first result after \d+ ms, end (\d+) ms after the last result$/;
   const ends = stdout
     .trimEnd()

@@ -6,7 +6,7 @@ import { type Running, startExample } from '../../support/programs.js';
 const HARD_SEMIPRIME = `${(10n ** 20n + 39n) * (10n ** 21n + 117n)}`;
 
 async function startServer(...args: string[]): Promise<Running & { readonly url: string }> {
-  const server = startExample('examples/http-server/server.js', ...args);
+  const server = startExample('examples/http-server/server.ts', ...args);
   const [, url = ''] = await server.until('stdout', /^listening on (http:\S+)\n/);
   return { ...server, url };
 }

@@ -12,7 +12,7 @@ async function redisUrl(): Promise<string> {
 }
 
 test('the program with BullMQ and the one with rearguard print the same', async () => {
-  const program = 'build/examples/migration/bullmq/before/main.js';
+  const program = 'examples/migration/bullmq/before/main.js';
   const before = await start('env', [`REDIS_URL=${await redisUrl()}`, process.execPath, program]).ended;
   expect(before).toEqual({ code: 0, stdout: '832040\n', stderr: '' });
   expect(await runExample('examples/migration/bullmq/after/main.js')).toEqual(before);

@@ -18,7 +18,7 @@ function newJob() {
     rmSync(join(input, name), { force: true });
     writeFileSync(join(input, name), text);
   };
-  const startJob = (...args: string[]) => startExample('examples/recipes/batch-job.js', input, output, ...args);
+  const startJob = (...args: string[]) => startExample('examples/recipes/batch-job.ts', input, output, ...args);
   mkdirSync(input);
   for (const name of NAMES) write(name);
   return {
@@ -38,7 +38,7 @@ function newJob() {
           .filter((file) => file.endsWith('.gz'))
           .map((file) => [file.slice(0, -3), gunzipSync(readFileSync(join(output, file))).toString()]),
       ),
-    listFailures: () => runExample('examples/recipes/list-failures.js', output),
+    listFailures: () => runExample('examples/recipes/list-failures.ts', output),
     failures: () => readFileSync(join(output, 'failed.log'), 'utf8').trimEnd().split('\n'),
   };
 }
@@ -86,7 +86,7 @@ test('a killed job resumes however the path of its input is spelled, but refuses
   job.write('c.json');
 
   const [input, output] = job.folders;
-  const program = join(ROOT, 'build/examples/recipes/batch-job.js');
+  const program = join(ROOT, 'examples/recipes/batch-job.ts');
   const runOn = (folder: string) => start('node', [program, folder, output], dirname(input)).ended;
   symlinkSync(input, `${input}-link`, 'junction');
   for (const spelling of ['input', './input/', 'input-link']) expect(await runOn(spelling)).toMatchObject({ code: 0 });
@@ -140,9 +140,9 @@ test('list-failures.ts lists a file that failed in an earlier run, until it has 
 test('the job resumes after its worker file has moved', async () => {
   const job = newJob();
   await job.start().ended;
-  const home = newProject(join(ROOT, 'build/examples/recipes'));
+  const home = newProject(join(ROOT, 'examples/recipes'));
   symlinkSync(join(ROOT, 'node_modules/rxjs'), join(home, 'node_modules/rxjs'), 'junction');
-  expect(await start('node', ['batch-job.js', ...job.folders], home).ended).toMatchObject({
+  expect(await start('node', ['batch-job.ts', ...job.folders], home).ended).toMatchObject({
     code: 0,
     stdout: 'Files saved in this run: 0\n',
   });

@@ -5,12 +5,12 @@ import { itOnPosix } from '../../../support/posix.js';
 import { newProject, ROOT, start } from '../../../support/programs.js';
 
 itOnPosix('a server survives a broken deployment on SIGHUP, and takes up the next one', async () => {
-  const home = newProject(join(ROOT, 'build/examples/recipes'));
-  const server = start('node', ['deploy.js', '0'], home);
+  const home = newProject(join(ROOT, 'examples/recipes'));
+  const server = start('node', ['deploy.ts', '0'], home);
   const [, port] = await server.until('stdout', /port (\d+)\n/);
   const answer = async () => (await fetch(`http://127.0.0.1:${port}`)).text();
   const deploy = (source: string): void => {
-    writeFileSync(join(home, 'primes.worker.js'), source);
+    writeFileSync(join(home, 'primes.worker.ts'), source);
     server.child.kill('SIGHUP');
   };
 

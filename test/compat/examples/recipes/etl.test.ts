@@ -27,7 +27,7 @@ const refusal = (message: string, written = EARLIER_OUTPUT) => ({
 });
 
 async function runJob(job: string, inputPath: string, { piped = '', outputPath = earlierOutput() } = {}) {
-  const args = [join('build', RECIPES, job), inputPath, outputPath];
+  const args = [join(RECIPES, job), inputPath, outputPath];
   const ending = await start('node', args, ROOT, {}, { stdin: 'pipe', input: piped }).ended;
   return { ...ending, written: readFileSync(outputPath, 'utf8') };
 }
@@ -59,7 +59,7 @@ const LARGE = Array.from({ length: 6_001 }, (_, id) => (id % 2_000 === 0 ? '{}' 
   '\n',
 );
 
-describe.each(['etl.js', 'etl-ranges.js', 'etl-lines.js', 'etl-resume.js'])('%s', (job) => {
+describe.each(['etl.ts', 'etl-ranges.ts', 'etl-lines.ts', 'etl-resume.ts'])('%s', (job) => {
   test('prints what the recipe shows', async () => {
     const { stdout } = await runJob(job, join(RECIPES, 'orders.ndjson'));
     expect(readFileSync(join(ROOT, 'docs/recipes/etl.md'), 'utf8')).toContain(`\`\`\`text\n${stdout}\`\`\``);
@@ -148,13 +148,13 @@ describe.each(['etl.js', 'etl-ranges.js', 'etl-lines.js', 'etl-resume.js'])('%s'
   });
 });
 
-test('etl-stop.js matches a loop if nothing interrupts it', async () => {
-  expect(await runJob('etl-stop.js', fileWith(LARGE))).toEqual(runLoop(LARGE));
+test('etl-stop.ts matches a loop if nothing interrupts it', async () => {
+  expect(await runJob('etl-stop.ts', fileWith(LARGE))).toEqual(runLoop(LARGE));
 });
 
-itOnPosix('etl-stop.js writes the finished orders after Ctrl-C, and says that it was interrupted', async () => {
+itOnPosix('etl-stop.ts writes the finished orders after Ctrl-C, and says that it was interrupted', async () => {
   const outputPath = earlierOutput();
-  const job = start('node', [join('build', RECIPES, 'etl-stop.js'), '-', outputPath], ROOT, {}, { stdin: 'pipe' });
+  const job = start('node', [join(RECIPES, 'etl-stop.ts'), '-', outputPath], ROOT, {}, { stdin: 'pipe' });
   job.child.stdin?.write(`${order(1)}\n{}\n`);
   await job.until('stdout', /skipped line 2/);
   job.signal('SIGINT');
@@ -166,27 +166,27 @@ itOnPosix('etl-stop.js writes the finished orders after Ctrl-C, and says that it
   expect(readFileSync(outputPath, 'utf8')).toBe(runLoop(order(1)).written);
 });
 
-test('etl.js matches a loop for a pipe', async () => {
-  expect(await runJob('etl.js', '-', { piped: LARGE })).toEqual(runLoop(LARGE));
+test('etl.ts matches a loop for a pipe', async () => {
+  expect(await runJob('etl.ts', '-', { piped: LARGE })).toEqual(runLoop(LARGE));
 });
 
-test('etl.js matches a loop for a compressed file', async () => {
-  expect(await runJob('etl.js', fileWith(gzipSync(LARGE), 'orders.gz'))).toEqual(runLoop(LARGE));
+test('etl.ts matches a loop for a compressed file', async () => {
+  expect(await runJob('etl.ts', fileWith(gzipSync(LARGE), 'orders.gz'))).toEqual(runLoop(LARGE));
 });
 
-test('etl.js fails if a compressed file is incomplete', async () => {
-  const ending = await runJob('etl.js', fileWith(gzipSync(order(1)).subarray(0, -10), 'orders.gz'));
+test('etl.ts fails if a compressed file is incomplete', async () => {
+  const ending = await runJob('etl.ts', fileWith(gzipSync(order(1)).subarray(0, -10), 'orders.gz'));
   expect(ending).toMatchObject({ code: 1, stderr: expect.stringContaining('unexpected end of file') });
 });
 
-itOnPosix.each(['etl.js', 'etl-lines.js'])('%s refuses to overwrite the file on its standard input', async (job) => {
+itOnPosix.each(['etl.ts', 'etl-lines.ts'])('%s refuses to overwrite the file on its standard input', async (job) => {
   const path = fileWith(order(1));
-  const args = ['-c', '"$0" "$1" - "$2" < "$2"', process.execPath, join('build', RECIPES, job), path];
+  const args = ['-c', '"$0" "$1" - "$2" < "$2"', process.execPath, join(RECIPES, job), path];
   const ending = await start('sh', args).ended;
   expect({ ...ending, written: readFileSync(path, 'utf8') }).toEqual(refusal('is also the input', order(1)));
 });
 
-describe.each(['etl-ranges.js', 'etl-resume.js'])('%s', (job) => {
+describe.each(['etl-ranges.ts', 'etl-resume.ts'])('%s', (job) => {
   itOnPosix.each(['/dev/stdin', '-'])('refuses the pipe %s', async (path) => {
     expect(await runJob(job, path, { piped: order(1) })).toEqual(refusal(`${path} is not a regular file`));
   });
@@ -196,8 +196,8 @@ describe.each(['etl-ranges.js', 'etl-resume.js'])('%s', (job) => {
   });
 });
 
-describe('an interrupted etl-resume.js', () => {
-  const JOB = 'etl-resume.js';
+describe('an interrupted etl-resume.ts', () => {
+  const JOB = 'etl-resume.ts';
   const MODIFIED = new Date('2020-01-01');
   const TEXT = `${LARGE}\n${LARGE}`;
 
@@ -215,7 +215,7 @@ describe('an interrupted etl-resume.js', () => {
   /** Starts the job, and blocks it when it reports the invalid line `lineNumber`. */
   async function runUntilLine(lineNumber: number, inputPath: string, outputPath: string) {
     const preload = new URL('../../../fixtures/block-at-message.mjs', import.meta.url).href;
-    const args = ['--import', preload, join('build', RECIPES, JOB), inputPath, outputPath];
+    const args = ['--import', preload, join(RECIPES, JOB), inputPath, outputPath];
     const running = start('node', args, ROOT, { BLOCK_AT: `skipped line ${lineNumber}:` });
     await running.until('stdout', /blocked/);
     return running;

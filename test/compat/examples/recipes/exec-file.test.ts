@@ -3,7 +3,7 @@ import { type AddressInfo, createServer, type Socket } from 'node:net';
 import { createPool } from 'rearguard';
 import { expect, it, onTestFinished } from 'vitest';
 
-const worker = new URL('../../../../build/examples/workers/exec-file.worker.js', import.meta.url);
+const worker = new URL('../../../../examples/workers/exec-file.worker.ts', import.meta.url);
 
 it('cancelling a task kills the program that its worker runs', async () => {
   const server = createServer().listen(0, '127.0.0.1');

@@ -91,7 +91,7 @@ async function newJob(fileCount: number, options: JobOptions = {}) {
 
   const start = (during: Behaviour, folder = input) => {
     behaviour = during;
-    return startExample('examples/recipes/ingest.js', url, folder, output);
+    return startExample('examples/recipes/ingest.ts', url, folder, output);
   };
   const table = (name: 'saved' | 'rejected') => {
     const db = new DatabaseSync(output);

@@ -5,7 +5,7 @@ import { join } from 'node:path';
 import { expect, test } from 'vitest';
 import { ROOT, start, temporaryFolder } from '../../../support/programs.js';
 
-const JOB = join(ROOT, 'build/examples/recipes/map-reduce.js');
+const JOB = join(ROOT, 'examples/recipes/map-reduce.ts');
 
 function salesFolder(): string {
   const folder = temporaryFolder();

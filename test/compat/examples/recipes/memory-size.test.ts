@@ -16,6 +16,6 @@ test.each([
   { limit: 0, size: 6 },
   { limit: 2 ** 64, size: 6 },
 ])('a limit of $limit bytes gives a pool of size $size', async ({ limit, size }) => {
-  const { ended } = start('node', ['--import', machine(limit), 'build/examples/recipes/memory-size.js']);
+  const { ended } = start('node', ['--import', machine(limit), 'examples/recipes/memory-size.ts']);
   expect(await ended).toEqual({ code: 0, stdout: `25 primes, pool size ${size}\n`, stderr: '' });
 });

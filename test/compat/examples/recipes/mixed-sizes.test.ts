@@ -3,7 +3,7 @@ import { join } from 'node:path';
 import { expect, test } from 'vitest';
 import { ROOT, start, temporaryFolder } from '../../../support/programs.js';
 
-const PROGRAM = join(ROOT, 'build/examples/recipes/mixed-sizes.js');
+const PROGRAM = join(ROOT, 'examples/recipes/mixed-sizes.ts');
 
 /** Simulates five cores, and logs each thread's reads. No read ends before five have begun. */
 const PRELOAD = `

@@ -14,7 +14,7 @@ const MAX_QUEUE = 100;
 
 describe.each(['express', 'fastify'])('the %s server', (framework) => {
   async function startServer() {
-    const server = start('node', [`build/examples/recipes/${framework}.js`], ROOT, { PORT: '0' });
+    const server = start('node', [`examples/recipes/${framework}.ts`], ROOT, { PORT: '0' });
     const [, origin] = await server.until('stdout', /^listening on (http:\S+)\n/);
     return { ...server, url: `${origin}/primes` };
   }
@@ -102,8 +102,8 @@ describe.each(['express', 'fastify'])('the %s server', (framework) => {
 describe('the service in a pod', () => {
   /** Starts a program of the recipe in a copy of its folder, with other code in the worker file. */
   function startWithWorker(program: string, code: string) {
-    const home = newProject(join(ROOT, 'build/examples/recipes'));
-    writeFileSync(join(home, 'primes.worker.js'), code);
+    const home = newProject(join(ROOT, 'examples/recipes'));
+    writeFileSync(join(home, 'primes.worker.ts'), code);
     return { home, ...start('node', [`kubernetes/${program}`, '0'], home) };
   }
 
@@ -111,7 +111,7 @@ describe('the service in a pod', () => {
     (await fetch(`http://127.0.0.1:${port}/${path}`)).status;
 
   test('becomes ready, drains on SIGTERM, and exits', async () => {
-    const { until, signal, ended } = startExample('examples/recipes/kubernetes/service.js', '0');
+    const { until, signal, ended } = startExample('examples/recipes/kubernetes/service.ts', '0');
     const [, port] = await until('stdout', /^health on port (\d+)\n/);
     await waitFor(async () => expect(await codeOf(port, 'ready')).toBe(200));
     for (const path of ['ready', 'alive']) {
@@ -127,7 +127,7 @@ describe('the service in a pod', () => {
 
   test('is alive but not ready while a broken worker file loads, and then fails', async () => {
     const { home, until, ended } = startWithWorker(
-      'service.js',
+      'service.ts',
       `import { existsSync } from 'node:fs';
       import { setTimeout } from 'node:timers/promises';
       while (!existsSync('probed')) await setTimeout(10);
@@ -140,13 +140,13 @@ describe('the service in a pod', () => {
   });
 
   test('gets past its probe task with a sound solver', async () => {
-    const ending = await runExample('examples/recipes/kubernetes/probe.js');
+    const ending = await runExample('examples/recipes/kubernetes/probe.ts');
     expect(ending).toMatchObject({ code: 0, stdout: 'ready\n', stderr: '' });
   });
 
   test('exits at its probe task if the solver always throws', async () => {
     const { ended } = startWithWorker(
-      'probe.js',
+      'probe.ts',
       `import { exposeSolver } from 'rearguard/worker';
       exposeSolver(() => { throw new Error('a broken solver'); });`,
     );

@@ -15,7 +15,7 @@ function crashOnce() {
 
 /** Runs a copy of a program, with `statement` inserted into its worker file in front of the code `before`. */
 async function runWithCrash(main: string, worker: string, before: string, statement: string) {
-  const home = newProject(join(ROOT, 'build/examples/recipes'));
+  const home = newProject(join(ROOT, 'examples/recipes'));
   symlinkSync(join(ROOT, 'test/compat/node_modules/comlink'), join(home, 'node_modules/comlink'), 'junction');
   const source = readFileSync(join(home, worker), 'utf8');
   writeFileSync(join(home, worker), source.replace(before, `${statement}; ${before}`) + CRASH_ONCE);
@@ -26,7 +26,7 @@ async function runWithCrash(main: string, worker: string, before: string, statem
 
 test('a worker that crashes while it calls the main thread disturbs no task', async () => {
   const crash = "main.priceOf('tea'); crashOnce()";
-  expect(await runWithCrash('call-main.js', 'call-main.worker.js', 'const prices', crash)).toMatchObject({
+  expect(await runWithCrash('call-main.ts', 'call-main.worker.ts', 'const prices', crash)).toMatchObject({
     code: 0,
     stdout: '[ 3, 7, 13 ]\n',
   });
@@ -34,7 +34,7 @@ test('a worker that crashes while it calls the main thread disturbs no task', as
 
 test('after a crash, a key stays with the replacement, and the other workers keep their state', async () => {
   const crash = "if (visits.has('alan')) crashOnce()";
-  expect(await runWithCrash('same-key.js', 'visits.worker.js', 'visits.set(', crash)).toMatchObject({
+  expect(await runWithCrash('same-key.ts', 'visits.worker.ts', 'visits.set(', crash)).toMatchObject({
     code: 0,
     stdout: '[ 1, 1, 1 ]\n[ 2, 1, 2 ]\n[ 3, 2, 3 ]\n',
   });
@@ -42,7 +42,7 @@ test('after a crash, a key stays with the replacement, and the other workers kee
 
 test('if a worker crashes in a call to every worker, its replacement answers', async () => {
   const crash = "if (visits.has('alan')) crashOnce()";
-  expect(await runWithCrash('every-worker.js', 'visits.worker.js', 'return [...visits', crash)).toMatchObject({
+  expect(await runWithCrash('every-worker.ts', 'visits.worker.ts', 'return [...visits', crash)).toMatchObject({
     code: 0,
     stdout: "[ [ 'ada' ], [], [ 'linus' ] ]\n",
   });

@@ -16,7 +16,7 @@ test('the watcher compresses old, new and growing files, survives a failure, and
   mkdirSync(join(input, 'folder'), { recursive: true });
   writeFileSync(join(input, 'old'), 'was there');
 
-  const running = startExample('examples/schedulers/watch.js', input, output);
+  const running = startExample('examples/schedulers/watch.ts', input, output);
   await waitUntil(hasCopy('old', 'was there'));
   writeFileSync(join(input, 'new'), 'start');
   await waitUntil(hasCopy('new', 'start'));

@@ -5,7 +5,7 @@ import { expect, test } from 'vitest';
 import { newProject, ROOT, start } from '../../../support/programs.js';
 
 function run(files: Record<string, string>) {
-  const home = newProject(join(ROOT, 'build/examples/monitoring'));
+  const home = newProject(join(ROOT, 'examples/monitoring'));
   for (const [name, code] of Object.entries(files)) writeFileSync(join(home, name), code);
   return start('node', ['main.js'], home).ended;
 }
@@ -13,7 +13,7 @@ function run(files: Record<string, string>) {
 test.each(['thread', 'process'])('the console of a %s goes to stderr, and the program exits', async (isolation) => {
   const ending = await run({
     'main.js': `import { createPool } from 'rearguard';
-      const pool = createPool(new URL('./stderr.worker.js', import.meta.url), { size: 1, isolation: '${isolation}' });
+      const pool = createPool(new URL('./stderr.worker.ts', import.meta.url), { size: 1, isolation: '${isolation}' });
       console.log(await pool.run('two words'));`,
   });
   expect(ending).toMatchObject({ code: 0, stdout: '2\n', stderr: 'counting words\n' });

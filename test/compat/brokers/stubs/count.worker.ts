@@ -6,7 +6,7 @@ const log = openSync('executions', 'a');
 const isHeld = existsSync('hold');
 const cell = new Int32Array(new SharedArrayBuffer(4));
 
-export default exposeSolver(({ id, text }) => {
+export default exposeSolver(({ id, text }: { id: number; text: string }) => {
   appendFileSync(log, `${id}\n`);
   // Some tasks take a moment, so that a signal finds tasks that run and tasks that wait.
   if (id % 25 === 0) Atomics.wait(cell, 0, 0, 5);
