@@ -8,7 +8,7 @@ const MAIN = 'examples/compress/main.ts';
 
 /** The arguments with which the start script runs Node. */
 const { scripts } = JSON.parse(readFileSync(join(ROOT, 'package.json'), 'utf8'));
-const START_ARGUMENTS: string[] = scripts.start.split('&& node ')[1].split(' ');
+const START_ARGUMENTS: string[] = scripts.start.split(' ').slice(1);
 
 function folderWith(count: number, bytes: number): string {
   const folder = temporaryFolder();
