@@ -1,15 +1,9 @@
-import { existsSync, readFileSync } from 'node:fs';
 import { setTimeout as sleep } from 'node:timers/promises';
-
-const SCHEDSTAT = '/proc/thread-self/schedstat';
 
 const totalMs = ({ user, system }) => (user + system) / 1000;
 
-/** The CPU time of this thread. Requires Linux, or Node 22.19 or later; otherwise NaN. */
-export function threadCpuMs() {
-  if (existsSync(SCHEDSTAT)) return Number.parseInt(readFileSync(SCHEDSTAT, 'utf8'), 10) / 1e6;
-  return process.threadCpuUsage ? totalMs(process.threadCpuUsage()) : Number.NaN;
-}
+/** The CPU time of this thread. */
+export const threadCpuMs = () => totalMs(process.threadCpuUsage());
 
 const readClocks = () => ({ ms: performance.now(), mainMs: threadCpuMs(), cpuMs: totalMs(process.cpuUsage()) });
 

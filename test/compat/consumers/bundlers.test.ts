@@ -186,7 +186,7 @@ describe.each(['webpack', 'rspack'])('a .js URL of a TypeScript worker in %s', (
 describe.each(['webpack', 'rspack'])('a publicPath in %s', (folder) => {
   it.each([
     ['/', 'node26'],
-    ['https://cdn.example/assets/', 'browserslist:node 20'],
+    ['https://cdn.example/assets/', 'browserslist:node 26'],
   ])('of %s does not hide the worker from the target %s, and still applies to a page', async (publicPath, target) => {
     const built = await buildAlone(home, `with-plugin/${folder}`, alone, (app) => {
       const config = join(app, `${folder}.config.js`);

@@ -20,7 +20,7 @@ import { RUNTIMES } from '../../support/runtimes.mjs';
 import { installPackage, uninstallPackage } from '../package/install-package.js';
 import { run } from './build-app.js';
 import { withPackagers } from './packager-table.js';
-import { copyExample, makeProject, nodeOf, runWith } from './packed-app.js';
+import { copyExample, makeProject, runInShell } from './packed-app.js';
 
 const PAGE = join(ROOT, 'docs/guides/bundling.md');
 
@@ -84,7 +84,7 @@ describe.concurrent('a pool runs', () => {
     for (const { name, command } of RUNTIMES) {
       const [program, ...args] = command as [string, ...string[]];
       // Only Node names the worker in stack traces.
-      const place = name.startsWith('Node') ? 'where.worker.js' : 'undefined';
+      const place = name === 'Node' ? 'where.worker.js' : 'undefined';
       expect(await run(program, [...args, 'main.mjs'], folder), name).toBe(`task package main.mjs ${place}`);
     }
   });
@@ -107,7 +107,7 @@ describe.concurrent('a pool runs', () => {
     const calls = `const { handler } = require('./handler.js');
     handler({ numbers: [2, 3] }).then(async (squares) => console.log(squares, await handler({ numbers: [4] })));`;
     const readOnly = ['--permission', '--allow-fs-read=*', '--allow-worker'];
-    expect(await run(nodeOf('Node'), [...readOnly, '--eval', calls], folder)).toBe('[ 4, 9 ] [ 16 ]');
+    expect(await run(process.execPath, [...readOnly, '--eval', calls], folder)).toBe('[ 4, 9 ] [ 16 ]');
   });
 
   it.each([
@@ -124,7 +124,7 @@ describe.concurrent('a pool runs', () => {
 
   it('under tsx', async () => {
     const app = copyExample(home, 'tsx');
-    expect(await runWith('Node', 'tsx main.ts', app)).toBe('4 9');
+    expect(await runInShell('tsx main.ts', app)).toBe('4 9');
   });
 
   it('when only the traced dependencies and the worker file are copied', async () => {
@@ -140,12 +140,12 @@ describe.concurrent('a pool runs', () => {
     for (const file of ['worker-pool.cjs', 'solve.worker.mjs']) {
       cpSync(join(ROOT, 'test/compat/package/consumer', file), join(home, file));
     }
-    const files = await runWith('Node', 'nft print worker-pool.cjs', home);
+    const files = await runInShell('nft print worker-pool.cjs', home);
     const folder = join(alone, 'needed-by-commonjs');
     for (const file of files.split('\n').filter((line) => /^\S+\.\w+$/.test(line))) {
       cpSync(join(home, file), join(folder, file));
     }
-    expect(await runWith('Node', 'node worker-pool.cjs', folder)).toBe('1 4 9');
+    expect(await runInShell('node worker-pool.cjs', folder)).toBe('1 4 9');
   });
 
   it.each([
@@ -159,19 +159,19 @@ describe.concurrent('a pool runs', () => {
     Promise.all(calls).then((squares) => console.log(...squares));`;
     writeFileSync(join(home, main), program);
     writeFileSync(join(home, worker), `${type === 'mjs' ? 'export default' : 'module.exports ='} (n) => n * n;`);
-    const files = await runWith('Node', `nft print ${main}`, home);
+    const files = await runInShell(`nft print ${main}`, home);
     const folder = join(alone, `traced-${type}`);
     for (const file of [worker, ...files.split('\n').filter((line) => /^\S+\.\w+$/.test(line))]) {
       cpSync(join(home, file), join(folder, file));
     }
-    expect(await runWith('Node', `node ${main}`, folder)).toBe('9 9');
+    expect(await runInShell(`node ${main}`, folder)).toBe('9 9');
   });
 
   it('when installed with pnpm', async () => {
     const project = makeProject(home, join(alone, 'pnpm'));
     await run('pnpm', ['install', '--prefer-offline', '--no-frozen-lockfile'], project);
     const command = 'echo 3 | node_modules/.bin/rearguard run square.worker.js';
-    expect(await runWith('Node', command, project)).toBe('9');
+    expect(await runInShell(command, project)).toBe('9');
     expect(await run(process.execPath, ['main.js'], project)).toBe('4 9');
   });
 
@@ -181,11 +181,11 @@ describe.concurrent('a pool runs', () => {
     expect(await run('yarn', ['node', 'main.js'], project)).toBe('4 9');
 
     cpSync(join(ROOT, 'test/compat/package/consumer'), project, { recursive: true });
-    expect(await runWith('Node', 'yarn node worker-pool.cjs', project)).toBe('1 4 9');
+    expect(await runInShell('yarn node worker-pool.cjs', project)).toBe('1 4 9');
     for (const node of ['yarn node', 'node --require ./.pnp.cjs']) {
       const withoutFlags = `solve.worker.mjs '${JSON.stringify({ env: {}, execArgv: [] })}'`;
       for (const args of ['solve.worker.cjs', 'plain.worker.cjs', withoutFlags]) {
-        expect(await runWith('Node', `${node} mixed-formats.mjs require ${args}`, project)).toBe('9\n9');
+        expect(await runInShell(`${node} mixed-formats.mjs require ${args}`, project)).toBe('9\n9');
       }
     }
   });

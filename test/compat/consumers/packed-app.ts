@@ -1,21 +1,19 @@
 import { cpSync, mkdirSync, mkdtempSync, readdirSync, writeFileSync } from 'node:fs';
-import { delimiter, dirname, join } from 'node:path';
+import { join } from 'node:path';
 import { ROOT } from '../../support/programs.js';
 import { RUNTIMES } from '../../support/runtimes.mjs';
 import { run } from './build-app.js';
 
 export const EXAMPLES: string = join(ROOT, 'examples/integrations/packagers');
 
-/** Returns the executable of a Node version, such as `Node 20`. */
-export function nodeOf(name: string): string {
+/** Returns the executable of a runtime, such as `Bun`. */
+export function programOf(name: string): string {
   const [program] = RUNTIMES.find((runtime) => runtime.name === name)?.command ?? [];
   if (!program) throw new Error(`${name} is not among the runtimes`);
   return program;
 }
 
-/** Runs a shell command in which `node` is this version. */
-export const runWith = (node: string, command: string, cwd: string): Promise<string> =>
-  run('sh', ['-ec', `PATH="${dirname(nodeOf(node))}${delimiter}$PATH"\n${command}`], cwd);
+export const runInShell = (command: string, cwd: string): Promise<string> => run('sh', ['-ec', command], cwd);
 
 /** Prepares an example for building in a new folder of a project where the package is installed. Returns the folder. */
 export function copyExample(home: string, example: string): string {

@@ -15,7 +15,8 @@ export function withAbilities(page: string, found: readonly Abilities[]): string
     `|${'---|'.repeat(columns.length + 1)}\n`,
     ...differing.map((name) => row([name, ...columns.map(({ abilities }) => abilities[name] ?? '?')])),
   ];
-  const versions = RUNTIMES.map(({ name, version }) => `${name} ${version}`);
+  // Node is not pinned, so the page would otherwise differ from one machine to another.
+  const versions = RUNTIMES.map(({ name, version }) => `${name} ${name === 'Node' ? version.split('.')[0] : version}`);
   const tested = `Tested with ${versions.slice(0, -1).join(', ')} and ${versions.at(-1)}.`;
   return replaceBlock(page, 'abilities', `${table.join('')}\n${tested}`);
 }

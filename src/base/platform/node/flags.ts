@@ -45,8 +45,7 @@ export const isFlagOfProcess = (flag: Flag): boolean => toFlags(process.execArgv
 
 const IMPORT_FLAGS = /^--(import|(experimental-)?loader)$/;
 const REQUIRE_FLAGS = /^(-r|--require|--preload)$/;
-const FILE_FLAGS =
-  /^--(env-file|(experimental-)?config(-file)?|experimental-policy|openssl-config|icu-data-dir|snapshot-blob)$/;
+const FILE_FLAGS = /^--(env-file|(experimental-)?config(-file)?|openssl-config|icu-data-dir|snapshot-blob)$/;
 /** These paths need not exist. */
 const OPTIONAL_PATH_FLAGS =
   /^--(env-file-if-exists|allow-fs-(read|write)|localstorage-file|redirect-warnings|tls-keylog|.*-(dir|directory))$/;

@@ -57,6 +57,12 @@ export const checks = {
     }
   },
 
+  'the limit holds under --permission': () => {
+    if (!isNode) return;
+    const flags = ['--permission', '--allow-fs-read=*', '--allow-worker'];
+    assert.equal(printedBy('exhaust-heap.mjs', ...flags), 'ran out of memory\n');
+  },
+
   'a heap that is too small for the limit is reported': () => {
     if (!isNode) return;
     assert.match(printedBy('small-heap.mjs'), /^REARGUARD_MEMORY_LIMIT_TOO_HIGH: .* your limit of 200 MiB/);
@@ -64,7 +70,7 @@ export const checks = {
 
   'with node --permission, errors name the flag that is missing': () => {
     if (!isNode) return;
-    const flag = process.allowedNodeEnvironmentFlags.has('--permission') ? '--permission' : '--experimental-permission';
+    const flag = '--permission';
     const mayRead = '--allow-fs-read=*';
     assert.match(printedBy('echo.mjs', flag, mayRead), /^SpawnError: .*Access to this API has been restricted/);
     assert.equal(printedBy('echo.mjs', flag, mayRead, '--allow-worker'), '1\n');

@@ -69,16 +69,14 @@ export const checks = {
       assert.equal((await call).name, 'AbortError');
     }),
 
-  'await using closes a pool at the end of its block, where the language supports it': async (ability) => {
-    const module = await import('../await-using.mjs').catch((error) => error);
-    if (module instanceof SyntaxError) {
-      const pool = createPool(actions, { size: 1 });
-      await pool[Symbol.asyncDispose]();
-      assert.equal((await status(pool)).phase, 'stopped');
-    } else {
-      assert.equal((await status(await module.useInBlock(actions))).phase, 'stopped');
+  'await using closes a pool at the end of its block': async () => {
+    let used;
+    {
+      await using pool = createPool(actions, { size: 1 });
+      await pool.run({ do: 'double', value: 1 });
+      used = pool;
     }
-    ability('`await using pool = createPool(…)`', module instanceof SyntaxError ? 'no: call `close()`' : 'yes');
+    assert.equal((await status(used)).phase, 'stopped');
   },
 
   'drainOnSignals finishes the running task when the process receives a signal': async () => {

@@ -48,13 +48,8 @@ export const checks = {
     assert.equal(await doubled(inData(code)), 42);
   },
 
-  'a TypeScript worker file runs if the runtime strips types': async (ability) => {
-    const result = await doubled(file('typed.ts')).catch((error) => error);
-    if (result !== 42) {
-      assert.ok(result instanceof SpawnError, String(result));
-      assert.match(result.message, /typed\.ts: compile it, run node with --import tsx, or use Node 22\.18 or later$/);
-    }
-    ability('worker files in TypeScript', result === 42 ? 'yes' : 'need a loader, such as tsx');
+  'a worker file may be TypeScript': async () => {
+    assert.equal(await doubled(file('typed.ts')), 42);
   },
 
   'the URL of a TypeScript file resolves to the compiled file if only that exists': async () => {
