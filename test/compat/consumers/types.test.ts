@@ -11,9 +11,9 @@ import { installPackage, uninstallPackage } from '../package/install-package.js'
 
 const HERE = fileURLToPath(new URL('.', import.meta.url));
 
-/** Version 5.4 is the oldest that can read the declarations, because `NoInfer` came with it. */
+/** Version 5.6 is the oldest that can read the types of Node 26. */
 const COMPILERS = {
-  '5.4': join(HERE, 'node_modules/typescript/bin/tsc'),
+  '5.6': join(HERE, 'node_modules/typescript/bin/tsc'),
   '6.0': join(ROOT, 'node_modules/typescript/bin/tsc'),
   '7.1': join(ROOT, 'node_modules/@typescript/native/bin/tsc'),
 };
@@ -23,9 +23,9 @@ const RESOLUTIONS = {
   // Here, CommonJS files may import only what is declared as CommonJS.
   node16: { module: 'node16' },
 };
-/** The declarations of these packages need TypeScript 5.7. Under 5.4, users of `rearguard/nats` need `skipLibCheck`. */
+/** The declarations of these packages need TypeScript 5.7. Under 5.6, users of `rearguard/nats` need `skipLibCheck`. */
 const NEWER_PACKAGES = /^\S+node_modules\/@nats-io\/.*\n/gm;
-/** These use features of TypeScript that version 5.4 does not have, such as `Uint8Array<ArrayBuffer>`. */
+/** These use features of TypeScript that version 5.6 does not have, such as `Uint8Array<ArrayBuffer>`. */
 const NEED_NEWER_TYPESCRIPT = [
   'inference.test-d.ts',
   'predicates.test-d.ts',
@@ -68,7 +68,7 @@ describe.each(Object.entries(COMPILERS))('TypeScript %s', (version, tsc) => {
   it.each(Object.entries(RESOLUTIONS))('compiles a program and rejects its mistakes under %s', async (name, module) => {
     const files = ['every-entry-point.ts', ...program, ...uses]
       .filter((file) => name !== 'bundler' || !file.endsWith('.cts'))
-      .filter((file) => version !== '5.4' || !NEED_NEWER_TYPESCRIPT.includes(file));
+      .filter((file) => version !== '5.6' || !NEED_NEWER_TYPESCRIPT.includes(file));
     const compilerOptions = {
       ...module,
       target: 'es2022',
@@ -86,6 +86,6 @@ describe.each(Object.entries(COMPILERS))('TypeScript %s', (version, tsc) => {
     const config = join(home, `tsconfig.${version}.${name}.json`);
     writeFileSync(config, JSON.stringify({ compilerOptions, files }));
     const errors = await node(tsc, '-p', config);
-    expect(version === '5.4' ? errors.replace(NEWER_PACKAGES, '') : errors).toBe('');
+    expect(version === '5.6' ? errors.replace(NEWER_PACKAGES, '') : errors).toBe('');
   });
 });

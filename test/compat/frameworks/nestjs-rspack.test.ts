@@ -3,8 +3,8 @@ import { start } from '../../support/programs.js';
 import { buildApp } from './build-app.js';
 import { sendRequest } from './requests.js';
 
-test('a Nest 11 app in CommonJS that webpack has built responds, streams, and exits on SIGTERM', async () => {
-  const folder = await buildApp('nestjs-webpack', 'nest', 'build', '--webpack');
+test('a Nest app in CommonJS that Rspack has built responds, streams, and exits on SIGTERM', async () => {
+  const folder = await buildApp('nestjs-rspack', 'nest', 'build', '--builder', 'rspack');
   const app = start('node', ['dist/main.js'], folder, { PORT: '0' });
   const [, url = ''] = await app.until('stdout', /^listening on (http:\S+)$/m);
 

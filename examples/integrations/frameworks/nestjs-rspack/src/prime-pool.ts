@@ -3,7 +3,7 @@ import { Injectable, type OnApplicationShutdown } from '@nestjs/common';
 import { createPool, pullFrom, solveWith, type WorkerOf } from 'rearguard';
 import type { Observable } from 'rxjs';
 
-// webpack.config.js emits this file beside main.js.
+// rspack.config.js emits this file beside main.js.
 const worker: WorkerOf<typeof import('./primes.worker')> = join(__dirname, 'primes.worker.js');
 
 @Injectable()
