@@ -655,6 +655,25 @@ it('a URL is refused, and its text arrives', async () => {
   expect(await run('await pool.run({ url: url.href });')).toEqual({ ...SILENT, stdout: 'https://example.com/\n' });
 });
 
+it('a buffer moves again once the memory of WebAssembly is off the transfer list', async () => {
+  const run = (returning: string) =>
+    runWithPool(
+      'await pool.run(0); console.log(await pool.run(1));',
+      `import { transfer } from 'rearguard/worker';
+      const pixels = new Uint8Array(2 ** 16);
+      const heap = new Uint8Array(new WebAssembly.Memory({ initial: 1 }).buffer);
+      export default (isSecond) => {
+        if (isSecond) return pixels.buffer.detached ? 'moved' : 'copied';
+        ${returning}
+      };`,
+    );
+  expect(await run('return transfer({ pixels, heap }, [pixels.buffer, heap.buffer]);')).toMatchObject({
+    stdout: 'copied\n',
+    stderr: expect.stringContaining('REARGUARD_BUFFER_NOT_TRANSFERRED'),
+  });
+  expect(await run('return transfer({ pixels, heap }, [pixels.buffer]);')).toMatchObject({ stdout: 'moved\n' });
+});
+
 describe('terminating the pool after a test', () => {
   let pool: Pool<unknown, unknown>;
   afterEach(() => pool.terminate());

@@ -2,7 +2,6 @@
 // files from another working directory.
 
 import { existsSync } from 'node:fs';
-import { createRequire } from 'node:module';
 import { isAbsolute, join, resolve } from 'node:path';
 import { fileURLToPath, pathToFileURL } from 'node:url';
 import { tryOr } from '../../../utils/try-or.js';
@@ -91,7 +90,9 @@ function anchoredModule(specifier: string, isImport: boolean, folders: Folders, 
 
 const isRelative = (specifier: string): boolean => /^\.\.?([/\\]|$)/.test(specifier);
 
-const requireIn = (folder: string): NodeJS.Require => createRequire(join(folder, 'flags.js'));
+/** A top-level `createRequire` would collide with the banner that many ES bundles use to define `require`. */
+const requireIn = (folder: string): NodeJS.Require =>
+  process.getBuiltinModule('node:module').createRequire(join(folder, 'flags.js'));
 
 const resolveRequired = (specifier: string, folder: string): string => requireIn(folder).resolve(specifier);
 
