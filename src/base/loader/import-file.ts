@@ -67,8 +67,9 @@ async function registerTool(tool: TypeScriptTool): Promise<void> {
     if (path) await import(pathToFileURL(path).href);
   } else if (tool.name === 'ts-node') {
     // ts-node sets this symbol when it registers. It has done so if the worker inherited `--require ts-node/register`.
-    if (!(Symbol.for('ts-node.register.instance') in process))
+    if (!(Symbol.for('ts-node.register.instance') in process)) {
       createRequire(tool.from)('ts-node').register(tool.options);
+    }
   } else {
     // The tool is Jest or Vitest. The hooks for their compilers are a separate entry point of this package.
     const hooks: typeof import('./typescript-hooks.js') = await import(
