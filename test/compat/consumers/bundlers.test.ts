@@ -2,7 +2,9 @@
 import { spawn } from 'node:child_process';
 import { once } from 'node:events';
 import {
+  appendFileSync,
   existsSync,
+  globSync,
   mkdtempSync,
   readdirSync,
   readFileSync,
@@ -97,6 +99,23 @@ async function runBuilt(folder: string): Promise<void> {
   expect(platformOf(codeIn(folder))).toBe('Node');
 }
 
+/** A job without a worker file, which can be added to any program. */
+const WRITE_JOURNAL = `
+import { saveWith, workerPool as runJob } from 'rearguard';
+import { fileJournal } from 'rearguard/journal';
+import { inlineWorker } from 'rearguard/testing';
+
+runJob({ scheduler: [1], worker: inlineWorker((n) => n), journal: fileJournal('job.journal', { id: String }) })
+  .pipe(saveWith(() => {}))
+  .subscribe();
+`;
+
+/** Parcel finds the add-ons only with this setting. */
+function enablePackageExports(manifest: string): void {
+  const settings = JSON.parse(readFileSync(manifest, 'utf8'));
+  writeFileSync(manifest, JSON.stringify({ ...settings, '@parcel/resolver-default': { packageExports: true } }));
+}
+
 describe.each(BUNDLERS)('$name', ({ folder }) => {
   let built: string;
   beforeAll(async () => {
@@ -108,6 +127,17 @@ describe.each(BUNDLERS)('$name', ({ folder }) => {
   it.each(['module', 'commonjs'])('builds a program for Node that runs, as %s', (format) =>
     runBuilt(join(built, format)),
   );
+
+  it('builds a program that writes a journal', async () => {
+    const withJournal = await buildAlone(home, folder, alone, (app) => {
+      for (const main of globSync(join(app, 'node/main*.js'))) appendFileSync(main, WRITE_JOURNAL);
+      if (folder === 'parcel') enablePackageExports(join(app, 'package.json'));
+    });
+    for (const format of ['module', 'commonjs']) {
+      await runBuilt(join(withJournal, format));
+      expect(readFileSync(join(withJournal, format, 'job.journal'), 'latin1')).toMatch(/^SQLite format 3/);
+    }
+  });
 });
 
 describe.each(['vite', 'webpack', 'rspack', 'rollup', 'esbuild'])('bundleWorkers in %s', (folder) => {
