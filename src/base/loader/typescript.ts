@@ -1,6 +1,7 @@
 // Worker files in TypeScript: which tool compiles them for the main thread, so that a worker can set up the same one,
 // and which files a path may stand for.
 
+import { resolve } from 'node:path';
 import { fileURLToPath } from 'node:url';
 import { isTsNodeCommand, parseFlags } from '../platform/node/flags.js';
 import { isNode } from '../platform/node/runtime.js';
@@ -39,11 +40,8 @@ function detectTsx(file: URL, execArgv: readonly string[]): Tsx | undefined {
     .map((word) => word.replace(/^--import=/, ''))
     .find((word) => TSX.test(word));
   if (!specifier) return undefined;
-  return {
-    name: 'tsx',
-    from: file.href,
-    specifier: specifier.startsWith('file:') ? fileURLToPath(specifier) : specifier,
-  };
+  const path = specifier.startsWith('file:') ? fileURLToPath(specifier) : specifier;
+  return { name: 'tsx', from: file.href, specifier: path.startsWith('.') ? resolve(path) : path };
 }
 
 interface TsNodeService {

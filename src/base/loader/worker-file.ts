@@ -101,7 +101,8 @@ const UNSETTLED_AWAIT_CODE = 13;
  */
 export const loadHints: LoadHints | undefined = {
   forError(error) {
-    const { name, message } = (error ?? {}) as { name?: unknown; message?: unknown };
+    const { name, message, code } = (error ?? {}) as { name?: unknown; message?: unknown; code?: unknown };
+    if (code === 'ERR_UNSUPPORTED_TYPESCRIPT_SYNTAX') return ': install tsx, and run node with --import tsx';
     if (name === 'SyntaxError') return ', or a file that it imports: `node --check` shows the line';
     // threads.js throws this in a worker process, unless the loader could give it a port: see `portInProcess`.
     if (message === 'expose() called in the master thread.') {

@@ -9,9 +9,10 @@ import { importFile } from '../../../src/base/loader/import-file.js';
 import { alternativePaths, detectTool } from '../../../src/base/loader/typescript.js';
 import { findCompiler, loaderOf, resolverOf } from '../../../src/base/loader/typescript-hooks.js';
 import { inheritedFlags } from '../../../src/base/platform/node/environment.js';
+import { projectWith } from '../../compat/docs/project.js';
 import { expectNothingLeftBehind } from '../../support/leaks.js';
 import { fixture, typedFixture } from '../../support/pools.js';
-import { temporaryFolder } from '../../support/programs.js';
+import { start, temporaryFolder } from '../../support/programs.js';
 
 describe('TypeScript tools', () => {
   const worker = new URL('../../fixtures/typescript/double.worker.ts', import.meta.url);
@@ -36,6 +37,11 @@ describe('TypeScript tools', () => {
     it('is the copy of tsx that the flags name', () => {
       const from = 'file:///cache/node_modules/tsx/dist/loader.mjs';
       expect(detectTool(worker, [`--import=${from}`])).toMatchObject({ name: 'tsx', specifier: fileURLToPath(from) });
+    });
+
+    it('is found from the working directory if the flag has a relative path', () => {
+      const path = './node_modules/tsx/dist/loader.mjs';
+      expect(detectTool(worker, ['--import', path])).toMatchObject({ specifier: join(process.cwd(), path) });
     });
 
     it('is ts-node with the same project, but without type checks', () => {
@@ -215,4 +221,14 @@ describe('TypeScript workers', () => {
     const main = fileURLToPath(fixture('typescript/outdated/main.ts'));
     expect(execFileSync(process.execPath, ['--import', 'tsx', main], { encoding: 'utf8' })).toBe('source source\n');
   });
+});
+
+it('names tsx as the remedy for a worker whose TypeScript Node cannot strip', async () => {
+  const home = projectWith({
+    'worker.ts': 'enum Unit { Metre }\nexport default () => Unit.Metre;',
+    'main.js': `import { createPool } from 'rearguard';
+      await createPool(new URL('./worker.ts', import.meta.url), { size: 1 }).run();`,
+  });
+  const { stderr } = await start('node', ['main.js'], home, { VITEST: '', VITEST_WORKER_ID: '' }).ended;
+  expect(stderr).toContain('install tsx, and run node with --import tsx');
 });
