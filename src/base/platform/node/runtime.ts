@@ -12,6 +12,12 @@ export const MIB: number = 2 ** 20;
 /** False in Bun and Deno, which imitate Node. */
 export const isNode = (): boolean => !process.versions.bun && !process.versions.deno;
 
+/**
+ * Whether this code runs from the package's own files, and not as a part of an application's bundle. A bundle contains
+ * its own copies of the dependencies, and those that are installed near it may be any others.
+ */
+export const isUnbundled = (): boolean => /\/dist\/(node|commonjs)\/|\.ts$/.test(import.meta.url);
+
 let v8: typeof import('node:v8') | undefined;
 
 /** Returns `node:v8`. Importing it would slow down every start, and only worker processes and memory limits need it. */
