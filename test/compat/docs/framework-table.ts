@@ -19,9 +19,9 @@ const FRAMEWORKS = [
   { name: 'NestJS', folder: 'nestjs', from: '@nestjs/core', setting: 'none' },
   {
     name: 'NestJS',
-    folder: 'nestjs-webpack',
+    folder: 'nestjs-rspack',
     from: '@nestjs/core',
-    setting: 'with webpack, a second entry',
+    setting: 'with Rspack, a second entry',
     development: 'not tested',
   },
   { name: 'Angular', folder: 'angular', from: '@angular/core', setting: 'none, with `() => new Worker(…)`' },
