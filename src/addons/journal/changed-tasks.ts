@@ -3,7 +3,7 @@
 import { describeValue } from '../../utils/describe.js';
 import { tryOr } from '../../utils/try-or.js';
 import type { TaskKey } from './database.js';
-import type { Replay } from './replay.js';
+import { PENDING } from './earlier-outcomes.js';
 import type { JournalRun } from './run.js';
 import { compareWithStored, hasNewValues, mayHoldBatch } from './stored-tasks.js';
 import { toText } from './values.js';
@@ -16,11 +16,11 @@ import { toText } from './values.js';
 type Verdict = 'keep' | 'retry' | 'replace';
 
 /** Whether this run has yet to deliver an outcome, and no child task can have come of it. */
-export const isReplaceable = (seq: number, run: JournalRun, replay: Replay): boolean =>
-  replay.isPending(seq) && !run.hasChildTasks;
+export const isReplaceable = (seq: number, run: JournalRun): boolean =>
+  run.earlier.has(seq, PENDING) && !run.hasChildTasks;
 
 /** @throws JournalError: the task has changed, and its result cannot be replaced. */
-export function verdictOn(task: unknown, key: TaskKey, seq: number, run: JournalRun, replay: Replay): Verdict {
+export function verdictOn(task: unknown, key: TaskKey, seq: number, run: JournalRun): Verdict {
   const { journal, settings, tracker } = run;
   if (settings.incremental) {
     // Here even the order of keys counts, because it may show in the result.
@@ -28,7 +28,7 @@ export function verdictOn(task: unknown, key: TaskKey, seq: number, run: Journal
     return isSame ? 'keep' : 'replace';
   }
   const hasGrown = (): boolean => mayHoldBatch(task) && hasNewValues(task, seq, run);
-  if (!run.comparesTasks) return isReplaceable(seq, run, replay) && hasGrown() ? 'replace' : 'keep';
+  if (!run.comparesTasks) return isReplaceable(seq, run) && hasGrown() ? 'replace' : 'keep';
 
   const comparison = compareWithStored(task, seq, run);
   if (comparison === 'same') return 'keep';
@@ -36,7 +36,7 @@ export function verdictOn(task: unknown, key: TaskKey, seq: number, run: Journal
   if (journal.outcome(seq)?.status !== 'done') return comparison === 'cannot be stored' ? 'keep' : 'retry';
   // Nobody relies on a result that was never saved. And of two batches that share values, only one may be replayed.
   const isVoid = tracker.unacknowledged.has(seq) || comparison === 'regrouped' || hasGrown();
-  if (isVoid && isReplaceable(seq, run, replay)) return 'replace';
+  if (isVoid && isReplaceable(seq, run)) return 'replace';
   if (comparison === 'regrouped' && !tracker.replaysAll) return 'keep';
   // The command renames repeats if the id is the whole task, which may hold secrets.
   const name = settings.renameRepeat ? 'a task' : `the task with the ${key.kind} ${describeValue(key.value)}`;
