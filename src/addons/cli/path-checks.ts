@@ -4,7 +4,7 @@
 import { fileURLToPath } from 'node:url';
 import { statOf } from '../../base/platform/node/file-status.js';
 import { tryOr } from '../../utils/try-or.js';
-import { followLinks } from '../journal/database.js';
+import { followLinks } from '../journal/paths.js';
 import { previousLettersPath } from './files.js';
 import { UsageError } from './flags.js';
 import { STDIN } from './input-lines.js';

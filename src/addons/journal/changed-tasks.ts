@@ -2,9 +2,9 @@
 
 import { describeValue } from '../../utils/describe.js';
 import { tryOr } from '../../utils/try-or.js';
-import type { TaskKey } from './database.js';
 import { PENDING } from './earlier-outcomes.js';
 import type { JournalRun } from './run.js';
+import type { TaskKey } from './schema.js';
 import { compareWithStored, hasNewValues, mayHoldBatch } from './stored-tasks.js';
 import { toText } from './values.js';
 

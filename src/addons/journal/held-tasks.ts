@@ -6,7 +6,7 @@
 import { estimateTaskBytes } from '../../base/serialization/estimate-bytes.js';
 import { ArrayQueue } from '../../utils/collections.js';
 import { MAX_BYTES } from '../pool-api.js';
-import type { TaskKey } from './database.js';
+import type { TaskKey } from './schema.js';
 
 export interface HeldTask {
   /** It may be `Ticketed`, unlike `value`. */

@@ -2,7 +2,7 @@ import { cpSync, readFileSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { fileURLToPath } from 'node:url';
 import { expect, it } from 'vitest';
-import { SCHEMA_VERSION } from '../../../src/addons/journal/database.js';
+import { SCHEMA_VERSION } from '../../../src/addons/journal/schema.js';
 import { COMMAND } from '../../fixtures/journals/jobs.mjs';
 import { runCommand } from '../../support/command.js';
 import { fixture } from '../../support/pools.js';
