@@ -21,14 +21,14 @@ export const isReplaceable = (seq: number, run: JournalRun): boolean =>
 
 /** @throws JournalError: the task has changed, and its result cannot be replaced. */
 export function verdictOn(task: unknown, key: TaskKey, seq: number, run: JournalRun): Verdict {
-  const { journal, settings, tracker } = run;
-  if (settings.incremental) {
+  const { journal, settings, plan, tracker } = run;
+  if (plan.changedTask === 'replace') {
     // Here even the order of keys counts, because it may show in the result.
     const isSame = tryOr(() => toText(task, run.serializer)) === journal.taskOf(seq);
     return isSame ? 'keep' : 'replace';
   }
   const hasGrown = (): boolean => mayHoldBatch(task) && hasNewValues(task, seq, run);
-  if (!run.comparesTasks) return isReplaceable(seq, run) && hasGrown() ? 'replace' : 'keep';
+  if (plan.changedTask === 'keep') return isReplaceable(seq, run) && hasGrown() ? 'replace' : 'keep';
 
   const comparison = compareWithStored(task, seq, run);
   if (comparison === 'same') return 'keep';
