@@ -8,8 +8,8 @@ import { distinctUntilChanged, EMPTY, first, map, noop, skipWhile, switchMap, ta
 import { signals } from '#platform';
 import { reportUnheard } from '../backpressure/unheard-errors.js';
 import { wallBackgroundClock } from '../base/platform/clocks.js';
+import type { PoolEngine } from '../engine/topology.js';
 import type { Ending } from '../operators/pausable-observable.js';
-import type { PoolEngine } from '../topology.js';
 import { isAbortError } from '../utils/abort-signals.js';
 import { describeThrown } from '../utils/describe.js';
 import { setImmediate } from '../utils/timers.js';

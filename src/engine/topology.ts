@@ -2,22 +2,22 @@
 
 import type { Observable, SchedulerLike } from 'rxjs';
 import { combineLatest, concat, first, ignoreElements, Subject, startWith, tap, withLatestFrom } from 'rxjs';
-import { slicerOf } from './base/platform/clocks.js';
-import type { TimeSlicer } from './base/platform/time-slicer.js';
-import { Dispatcher } from './dispatch/dispatcher.js';
-import { ListenerHub } from './dispatch/listener-hub.js';
-import { PoolMonitor } from './monitoring/status.js';
-import type { CheckedPoolOptions } from './options/schema.js';
-import { Calls } from './pool/calls.js';
-import { clockOf, createSupervisor } from './pool/link-factory.js';
-import { Shutdown } from './pool/shutdown.js';
-import { WaitingForWorkers } from './pool/waiting-for-workers.js';
-import { Members } from './quorum/quorum.js';
-import { ActiveStreams } from './streams/active-streams.js';
-import { SolverNames } from './streams/solver-names.js';
-import type { CheckedWorker } from './workers/check-worker.js';
-import type { OpenLink } from './workers/link.js';
-import type { Supervisor } from './workers/supervisor.js';
+import { slicerOf } from '../base/platform/clocks.js';
+import type { TimeSlicer } from '../base/platform/time-slicer.js';
+import { Dispatcher } from '../dispatch/dispatcher.js';
+import { ListenerHub } from '../dispatch/listener-hub.js';
+import { PoolMonitor } from '../monitoring/status.js';
+import type { CheckedPoolOptions } from '../options/schema.js';
+import { Members } from '../quorum/quorum.js';
+import { ActiveStreams } from '../streams/active-streams.js';
+import { SolverNames } from '../streams/solver-names.js';
+import type { CheckedWorker } from '../workers/check-worker.js';
+import type { OpenLink } from '../workers/link.js';
+import type { Supervisor } from '../workers/supervisor.js';
+import { Calls } from './calls.js';
+import { clockOf, createSupervisor } from './link-factory.js';
+import { Shutdown } from './shutdown.js';
+import { WaitingForWorkers } from './waiting-for-workers.js';
 
 /**
  * The inside of a pool. Tasks are pulled with backpressure into threads.js workers, whose states are combined into

@@ -15,7 +15,7 @@ import { inlineWorker } from 'rearguard/testing';
 import { exposeScheduler } from 'rearguard/worker';
 import { type Observable, Observable as Rx, take } from 'rxjs';
 import { afterAll, describe, expect, it, onTestFinished, vi } from 'vitest';
-import { mayRecordStack } from '../../src/pool/calls.js';
+import { mayRecordStack } from '../../src/engine/calls.js';
 import { inlineSolver } from '../support/inline-pool.js';
 import { expectNothingLeftBehind } from '../support/leaks.js';
 import { FAIL_IF_INTERRUPTED } from '../support/pipes.js';

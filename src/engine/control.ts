@@ -1,6 +1,5 @@
 // Starts and controls the engine of `topology.ts`. `Pool` and `PoolObservable` are its two public faces.
 
-import { Observable } from 'rxjs';
 import { registeredSerializer } from '#inline';
 import { captureContext, channels } from '#platform';
 import { SERVER } from '#server';
@@ -9,12 +8,12 @@ import { serializerMismatch } from '../base/protocol/serializer-checks.js';
 import { SpawnError } from '../errors.js';
 import type { CheckedPoolOptions } from '../options/schema.js';
 import type { WorkerId } from '../task.js';
-import { PoolEngine } from '../topology.js';
 import type { CheckedWorker } from '../workers/check-worker.js';
 import { describeHookFailure, type Loss, type OpenLink } from '../workers/link.js';
 import type { ReadyFrame } from '../workers/pool-worker.js';
-import type { Limit } from './check-options.js';
+import type { SupervisorConfig } from '../workers/supervisor.js';
 import { workerName } from './link-factory.js';
+import { PoolEngine } from './topology.js';
 import { noWorkersError } from './waiting-for-workers.js';
 
 /** Creates an engine, and starts its workers. It `isOneOff` if it exists for a single run of `workerPool`. */
@@ -40,6 +39,9 @@ export function startEngine(
   return engine;
 }
 
+/** An option that can change while a pool runs. */
+export type Limit = Pick<SupervisorConfig, 'size'> | Pick<CheckedPoolOptions, 'rate'>;
+
 /** Changes the `rate` or the `size` of a running pool. */
 export function setLimit({ workers, dispatcher }: PoolEngine, limit: Limit): void {
   if ('rate' in limit) {
@@ -57,18 +59,6 @@ export function setLimit({ workers, dispatcher }: PoolEngine, limit: Limit): voi
 export function setPaused({ shutdown, dispatcher }: PoolEngine, isPaused: boolean): void {
   const { step } = shutdown.state;
   if (step === 'open' || step === 'finishing') dispatcher.setPaused(isPaused);
-}
-
-/** Delivers every notification in the async context in which the subscriber subscribed. */
-export function inOwnContext<V>(values$: Observable<V>): Observable<V> {
-  return new Observable((subscriber) => {
-    const inContext = captureContext();
-    return values$.subscribe({
-      next: (value) => inContext(() => subscriber.next(value)),
-      error: (error) => inContext(() => subscriber.error(error)),
-      complete: () => inContext(() => subscriber.complete()),
-    });
-  });
 }
 
 /**
