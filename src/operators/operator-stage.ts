@@ -13,19 +13,15 @@ import type { Source, SourceSink, Stage } from '../scheduler/types.js';
 export abstract class OperatorStage<T, R> implements SourceSink<T | Ticketed>, Stage {
   abstract readonly outlet: Outlet;
   readonly holds = true;
+  source: Source = EMPTY_SOURCE;
   /** Runs a function in the asynchronous context (`AsyncLocalStorage`) of the subscription. */
   protected readonly inContext: InContext = captureContext();
   protected readonly subscriber: Subscriber<R>;
-  protected source: Source = EMPTY_SOURCE;
   /** Set once the input has ended. Forwards its completion or error. */
   protected forwardEnd: (() => void) | undefined;
 
   constructor(subscriber: Subscriber<R>) {
     this.subscriber = subscriber;
-  }
-
-  get isLossy(): boolean {
-    return this.source.upstream?.isLossy ?? false;
   }
 
   subscribeTo(source$: Observable<T>): void {
