@@ -79,6 +79,15 @@ describe('rearguard run on other formats than lines of JSON', () => {
     expect(read('out')).toBe(lines(['1a', '2B', '4d']));
   });
 
+  it('resumes with --no-quotes, and notices the finished rows that the flag changes', async () => {
+    const folder = folderWith({ 'a.tsv': 'id\tn\n1\ta\n', 'b.tsv': 'id\tn\n1\t"a"\n' });
+    const job = (flags: string) => runCommand(run(`${flags} --journal j --resume --id id`), '', folder);
+    expect(await job('a.tsv')).toMatchObject({ code: 0, stdout: '"1"\n' });
+    expect(await job('a.tsv --no-quotes')).toMatchObject({ code: 0, stdout: '' });
+    expect(await job('b.tsv')).toMatchObject({ code: 0, stdout: '' });
+    expect(await job('b.tsv --no-quotes')).toMatchObject({ code: 1, stderr: expect.stringContaining('changed') });
+  });
+
   itOnPosix('resumes a killed job on a .csv.gz file, and has each row exactly once', async () => {
     const ids = idsUpTo(3_000);
     const folder = folderWith({ 'a.csv.gz': gzipSync(tableOf(ids)) });

@@ -479,18 +479,23 @@ describe.skipIf(process.platform === 'win32')('the command with a journal', () =
   });
 });
 
+const DIGITS = '7'.repeat(100_001);
+
 it.skipIf(process.platform === 'win32').each([
   ['rearguard run worker.js pairs.json --format ndjson', '[1,2]\n[3,4]\n'],
   ['(echo; cat orders.json) | rearguard run worker.js', '[{"id":1},{"id":2}]\n'],
   ['rearguard run worker.js orders.json', '{"id":1}\n{"id":2}\n'],
-])('the command reads arrays as the changelog says: %s', async (command, stdout) => {
+  ['rearguard run worker.js firms.csv --no-quotes', '{"id":"1","name":"\\"Nord\\" Ltd"}\n'],
+  ['echo "\\"$digits\\"" | rearguard run worker.js', `"${DIGITS}"\n`],
+])('the command reads its input as the changelog says: %s', async (command, stdout) => {
   expect(read('CHANGELOG.md')).toContain(`\n${command}\n`);
   const home = projectWith({
     'worker.js': 'export default (task) => task;',
     'pairs.json': '[1,2]\n[3,4]\n',
     'orders.json': '[{"id":1},{"id":2}]',
+    'firms.csv': 'id,name\n1,"Nord" Ltd\n',
   });
-  const { ended } = start('sh', ['-c', `${command} --size 1`], home, { PATH });
+  const { ended } = start('sh', ['-c', `${command} --size 1`], home, { PATH, digits: DIGITS });
   expect(await ended).toMatchObject({ code: 0, stdout });
 });
 
