@@ -13,8 +13,8 @@ const MAX_EMPTY_LINES = 10_000;
 const COMPARED_ROWS = 9;
 /** The first line with which some programs tell Excel the delimiter, such as `sep=;`. */
 export const DECLARATION: RegExp = /^"?sep=(.)/i;
-/** A field in quotes, which the end of a sample may have cut short. */
-const QUOTED_FIELD = /(?<=^|[,;|\t ])(?:"[^"]*"?)+/gm;
+/** A field in quotes, which the end of a sample may have cut short. The limit keeps the stack from overflowing. */
+const QUOTED_FIELD = /(?<=^|[,;|\t ])(?:"[^"]*"?){1,100000}/gm;
 
 export interface CsvOptions {
   /** The delimiter, if it is not to be guessed. */
