@@ -19,6 +19,7 @@ import type { CloneRules } from '../base/serialization/value-format.js';
 import { argumentsOf } from '../base/threads-js/messages.js';
 import { DEFAULT_GRACE_MS, invalidOption } from '../options/rules.js';
 import type { CheckedPoolOptions } from '../options/schema.js';
+import type { StreamMiddleware } from '../streams/middleware.js';
 import type { CheckedWorker } from '../workers/check-worker.js';
 import type { OpenLink } from '../workers/link.js';
 import { Supervisor, type SupervisorConfig } from '../workers/supervisor.js';
@@ -70,6 +71,7 @@ export function openLinks<T, R>(worker: CheckedWorker<T, R>, options: CheckedPoo
   // - `origin` is the working directory and environment with which all workers start, even if they change later.
   const lingering = lingeringThreads?.(options, wallClock);
   const origin = captureOrigin?.(options.isolation);
+  const preloads = SERVER ? firstPreloads(options) : undefined;
   const open = threadLinks({
     ...linkConfig,
     spread,
@@ -78,14 +80,27 @@ export function openLinks<T, R>(worker: CheckedWorker<T, R>, options: CheckedPoo
     source: worker,
     // With a serializer, `workerData` can be decoded only after the worker file has loaded. So it is left out of the
     // thread's own options, and reaches the worker only through `linkConfig`.
-    thread: { ...options, workerData: serializer ? undefined : workerData, name: workerName(worker), origin },
+    thread: {
+      ...options,
+      workerData: serializer ? undefined : workerData,
+      name: workerName(worker),
+      origin,
+      ...(SERVER && { preloads }),
+    },
     startTimeout,
     clock: lagCompensatedClock,
     lingering,
     openCarrier: carriers?.(worker, options),
   });
-  // The engine needs both as well: it tracks the lingering threads, and `recycleWorkers` renews the environment.
-  return Object.assign(open, { lingering, origin });
+  // The engine needs these as well: it tracks the lingering threads, `recycleWorkers` renews the environment, and a
+  // stream may add a preload.
+  return Object.assign(open, { lingering, origin, ...(SERVER && { preloads }) });
+}
+
+/** The workers of `workerPool` start before its stream, so they get the preload of its journal here. */
+function firstPreloads({ journal }: CheckedPoolOptions & { readonly journal?: StreamMiddleware }): Set<string> {
+  const preload = journal?.workerPreload?.();
+  return new Set(preload ? [preload] : []);
 }
 
 /** Copies the message of a broadcast as it will reach the workers. */

@@ -2,6 +2,7 @@
 
 import type { Observable, SchedulerLike } from 'rxjs';
 import { combineLatest, concat, first, ignoreElements, Subject, startWith, tap, withLatestFrom } from 'rxjs';
+import { SERVER } from '#server';
 import { slicerOf } from '../base/platform/clocks.js';
 import type { TimeSlicer } from '../base/platform/time-slicer.js';
 import { Dispatcher } from '../dispatch/dispatcher.js';
@@ -10,12 +11,14 @@ import { PoolMonitor } from '../monitoring/status.js';
 import type { CheckedPoolOptions } from '../options/schema.js';
 import { Members } from '../quorum/quorum.js';
 import { ActiveStreams } from '../streams/active-streams.js';
+import type { ReplaceWorkers } from '../streams/middleware.js';
 import { SolverNames } from '../streams/solver-names.js';
 import type { CheckedWorker } from '../workers/check-worker.js';
 import type { OpenLink } from '../workers/link.js';
 import type { Supervisor } from '../workers/supervisor.js';
 import { Calls } from './calls.js';
 import { clockOf, createSupervisor } from './link-factory.js';
+import { replaceWorkers } from './replace-workers.js';
 import { Shutdown } from './shutdown.js';
 import { WaitingForWorkers } from './waiting-for-workers.js';
 
@@ -47,6 +50,7 @@ export class PoolEngine {
   readonly shutdown: Shutdown;
   readonly waiting: WaitingForWorkers;
   readonly monitor: PoolMonitor;
+  declare readonly replaceWorkers: ReplaceWorkers | undefined;
   readonly listeners: ListenerHub = new ListenerHub();
   readonly solvers: SolverNames = new SolverNames();
   /** Emits at least once per batch, so subscribe only while waiting for something. */
@@ -70,6 +74,7 @@ export class PoolEngine {
     this.monitor = new PoolMonitor(this, links.lingering);
     this.shutdown = new Shutdown(this, completionOf(this));
     this.waiting = new WaitingForWorkers(this, links.origin);
+    if (SERVER) this.replaceWorkers = isOneOff ? () => ({}) : (preload) => replaceWorkers(this, links, preload);
   }
 
   /** Whether a call is pending or a stream is active. */

@@ -14,7 +14,13 @@ import { clearInterval, clearTimeout, setInterval, setTimeout } from 'node:timer
 import { getEnvironmentData, isMainThread, parentPort } from 'node:worker_threads';
 import { UP_FD } from '../platform/node/descriptors.js';
 import { toBytes } from '../platform/node/framing.js';
-import { LOAD_REQUEST, LOADER, type Loader, type LoadRequest } from '../platform/node/load-request.js';
+import {
+  LOAD_REQUEST,
+  LOADER,
+  type Loader,
+  type LoadRequest,
+  type WorkerPreload,
+} from '../platform/node/load-request.js';
 import { removeThreadsJsListeners } from '../platform/node/load-threads.js';
 import type { ExposeCall } from '../platform/types.js';
 import { type Envelope, type NoSolverReason, SLOW_START_MS } from '../protocol/handshake.js';
@@ -59,6 +65,7 @@ const role = request.workerId === undefined ? 'schedule' : SOLVER_ROLE;
 let phase: Phase = { name: 'loading' };
 /** The calls that the file and its imports have made so far. */
 const calls: Candidate[] = [];
+const preloads: WorkerPreload[] = [];
 const hasCallForRole = (): boolean => calls.some((call) => call.role === role);
 const loader: Loader = { url, isRuntimeImported: false, onCall };
 Reflect.set(process, LOADER, loader);
@@ -94,10 +101,17 @@ async function start(): Promise<void> {
     const onExpose = (foreign: ForeignModule): void => onCall(callFor(foreign));
     watchExpose(port, onUnstoppable, onExpose);
   }
+  for (const preload of request.preloads) preloads.push(await import(preload));
   const module = await stayAliveFor(importFile(url, request.tool));
   const call = await choose(module);
   phase = { name: 'chosen', call, module };
+  if (call.result) wrapSolver(call.result);
   await call.begin();
+}
+
+/** The runtime reads `solve` only when the pool's first message arrives, so it can still be replaced. */
+function wrapSolver(module: { solve?: unknown }): void {
+  for (const preload of preloads) module.solve &&= preload.wrapSolver(module.solve as never);
 }
 
 /** Returns the call that a loaded file has made, or else one for its exports. If it has neither, waits for a call. */
@@ -151,6 +165,7 @@ const callFor = (foreign: ForeignModule): Candidate => ({
   async begin() {
     const { exposeSolver } = await loadRuntime();
     const module = foreignSolver(foreign);
+    wrapSolver(module);
     // `exposeSolver` reports to `onCall`, which would reject it as late, because the loader has already chosen. The
     // phase `adapting` lets this one call through.
     const previous = phase;

@@ -56,8 +56,16 @@ export function findLoader(file: URL): URL | undefined {
 }
 
 /** Returns the `LoadRequest` for a file, as JSON. */
-export function loadRequest(file: URL, { worker, execArgv }: Pick<ThreadOptions, 'worker' | 'execArgv'>): string {
-  const request: LoadRequest = { file: file.href, workerId: worker, tool: detectTool(file, execArgv) };
+export function loadRequest(
+  file: URL,
+  { worker, execArgv, preloads = new Set() }: Omit<ThreadOptions, 'name'>,
+): string {
+  const request: LoadRequest = {
+    file: file.href,
+    workerId: worker,
+    tool: detectTool(file, execArgv),
+    preloads: [...preloads],
+  };
   return JSON.stringify(request);
 }
 

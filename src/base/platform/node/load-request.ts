@@ -10,6 +10,21 @@ export interface LoadRequest {
   /** Undefined if the file was given to `fromThread` or `fromProcess`, so that it must call `exposeScheduler`. */
   readonly workerId: number | undefined;
   readonly tool: TypeScriptTool | undefined;
+  /** The URL of each `WorkerPreload`. */
+  readonly preloads: readonly string[];
+}
+
+/** The context of a task, as a preload sees it. */
+export interface TaskHooks {
+  /** These are called when the task has ended, before its outcome is sent. */
+  beforeOutcome?: readonly (() => void)[] | undefined;
+}
+
+type Solve = (task: unknown, context: TaskHooks) => unknown;
+
+/** A module that the loader imports before the worker file. Through it, an add-on can watch what a worker does. */
+export interface WorkerPreload {
+  wrapSolver(solve: Solve): Solve;
 }
 
 /** The key of the `LoadRequest` in the environment data of a thread. A process receives it as an argument. */
