@@ -8,6 +8,17 @@ CREATE TABLE ids (hash INTEGER, seq INTEGER, PRIMARY KEY (hash, seq)) WITHOUT RO
 PRAGMA user_version = 2;`,
   `CREATE TABLE segments (segment INTEGER PRIMARY KEY, results TEXT NOT NULL, checksum INTEGER NOT NULL);
 PRAGMA user_version = 3;`,
+  // The table starts empty, so the next incremental run executes all tasks again.
+  `CREATE TABLE files (
+  path TEXT NOT NULL,
+  name TEXT NOT NULL,
+  kind TEXT NOT NULL,
+  hash TEXT NOT NULL,
+  stamp TEXT NOT NULL,
+  checksum INTEGER NOT NULL,
+  PRIMARY KEY (path, name, kind, hash)
+) WITHOUT ROWID;
+PRAGMA user_version = 4;`,
 ];
 
 /** Returns the SQL that turns a journal of this format into a current one. It is empty if there is nothing to do. */

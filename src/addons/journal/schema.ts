@@ -2,11 +2,12 @@
 
 import { crc32 } from 'node:zlib';
 import type { SqlValue } from './connection.js';
+import type { Aspect, Fingerprint } from './fingerprint.js';
 import type { JobIdentity } from './job-identity.js';
 
 /** "RGJL" in ASCII. It distinguishes a journal from other SQLite databases. */
 export const APPLICATION_ID = 0x52474a4c;
-export const SCHEMA_VERSION = 3;
+export const SCHEMA_VERSION = 4;
 
 /** Users query these tables, so the manual lists them, and a change needs a new version and a migration. */
 export const SCHEMA: string = `
@@ -34,6 +35,15 @@ CREATE UNIQUE INDEX outcomes_child ON outcomes (child) WHERE child IS NOT NULL;
 CREATE TABLE child_tasks (child INTEGER PRIMARY KEY, task TEXT NOT NULL, checksum INTEGER NOT NULL);
 CREATE TABLE segments (segment INTEGER PRIMARY KEY, results TEXT NOT NULL, checksum INTEGER NOT NULL);
 CREATE TABLE ids (hash INTEGER, seq INTEGER, PRIMARY KEY (hash, seq)) WITHOUT ROWID;
+CREATE TABLE files (
+  path TEXT NOT NULL,
+  name TEXT NOT NULL,
+  kind TEXT NOT NULL,
+  hash TEXT NOT NULL,
+  stamp TEXT NOT NULL,
+  checksum INTEGER NOT NULL,
+  PRIMARY KEY (path, name, kind, hash)
+) WITHOUT ROWID;
 CREATE TABLE meta (key TEXT PRIMARY KEY, value TEXT NOT NULL, checksum INTEGER NOT NULL);`;
 
 /** Identifies a task across runs. `kind` is the column of `outcomes` that holds the value. */
@@ -76,6 +86,15 @@ export interface ChildRow {
   readonly task: string;
 }
 
+/** One version of a file that the workers of an incremental run have used. */
+export interface FileRow extends Fingerprint {
+  /** Relative to the working directory if it begins with `./`, and otherwise to the worker's file. */
+  readonly path: string;
+  /** The string by which a task has named the file. If it is empty, all tasks depend on the file. */
+  readonly name: string;
+  readonly kind: Aspect | 'created' | 'rewritten';
+}
+
 /** What the latest run has recorded of its code and its `workerData`. A journal may lack any of it. */
 interface JobVersion {
   readonly codeHash?: string | undefined;
@@ -85,6 +104,8 @@ interface JobVersion {
   readonly isMixed?: boolean | undefined;
   /** This or an earlier run had the option `incremental`. */
   readonly isIncremental?: boolean | undefined;
+  /** The table `files` has what the workers have read for all outcomes. */
+  readonly isObserved?: boolean | undefined;
   readonly hasEndedByFailure?: boolean | undefined;
 }
 

@@ -15,7 +15,7 @@ export interface JournalSettings extends CommandSettings {
 
 /** The settings that only the `rearguard` command can give. */
 export interface CommandSettings {
-  /** Distinguishes jobs with the same worker file, whereas `job` replaces that file as their identity. */
+  /** Distinguishes jobs with the same worker file or name. */
   readonly variant?: string | undefined;
   /**
    * Given if the id is the whole task. Returns another id for a task whose id has already come in this run. It takes

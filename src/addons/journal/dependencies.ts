@@ -1,0 +1,161 @@
+// An incremental journal remembers the files that its workers read. If one changes, the tasks that name it run again.
+// If it is a module, or was read for a task that does not name it, all tasks do. README.md has the details.
+
+import { realpathSync } from 'node:fs';
+import { relative, resolve, sep } from 'node:path';
+import { code as observer } from '#embedded/observer';
+import { findLoader, resolveWorkerFile } from '../../base/loader/worker-file.js';
+import { environmentOf } from '../../base/platform/node/environment.js';
+import { isNode } from '../../base/platform/node/runtime.js';
+import { tryOr } from '../../utils/try-or.js';
+import type { StreamInfo } from '../pool-api.js';
+import type { FileTable } from './file-table.js';
+import { fingerprintOf, statusOf, UNKNOWN } from './fingerprint.js';
+import { type FileReport, logPathOf, type ObserverOptions, ReadLog } from './read-log.js';
+import type { FileRow } from './schema.js';
+import { stringsOf, tailOf, tailsOf } from './task-strings.js';
+
+/** Returns the worker's file, if its workers can report what they read. */
+export function observableFile({ worker }: StreamInfo['poolOptions']): string | undefined {
+  const isFile = worker.kind === 'url' && worker.url.protocol === 'file:';
+  if (!isFile || !isNode() || !findLoader(worker.url)) return undefined;
+  // A missing file fails the pool.
+  return tryOr(() => realpathSync(resolveWorkerFile(worker.url))) ?? worker.url.pathname;
+}
+
+/**
+ * Returns the URL of the module with which a worker reports to a journal. It contains its code, because a bundled
+ * application has no file of this add-on.
+ */
+export function observerOf(journal: string): string {
+  const flags = environmentOf({}, 'thread').flags.filter(([name]) => name.startsWith('--env-file'));
+  const options: ObserverOptions = { journal, log: logPathOf(journal), flags, startedAt: performance.timeOrigin };
+  const code = `const OPTIONS=${JSON.stringify(options)};${observer}\n//# sourceURL=rearguard:observer`;
+  return `data:text/javascript;base64,${Buffer.from(code).toString('base64')}`;
+}
+
+const FROM_WORKING_FOLDER = `.${sep}`;
+
+/** The files that the outcomes of one journal depend on, during one run. */
+export class Dependencies {
+  /** Stored paths start from this file, so that they follow a project to another folder. */
+  private readonly worker: string;
+  private readonly workingFolder = process.cwd();
+  private readonly table: FileTable;
+  private readonly log: ReadLog;
+  /** The rows that `check` has found outdated, each with the row that is to replace it, if any. */
+  private readonly outdated: [FileRow, FileRow?][] = [];
+  /** The strings by which a task names a file that has changed, and all tails of such files. */
+  private readonly changedNames = new Set<string>();
+  /** The files that have changed while their task ran in an earlier run. */
+  private readonly touched = new Map<string, 'created' | 'rewritten'>();
+  /** The files that workers have written in this run, for tasks that do not name them. */
+  private readonly written = new Set<string>();
+
+  constructor(worker: string, journal: string, table: FileTable) {
+    this.worker = worker;
+    this.table = table;
+    this.log = new ReadLog(logPathOf(journal));
+  }
+
+  /**
+   * Compares the stored files with the disk, and changes no row. It yields after each, so that the caller can pause.
+   *
+   * @param force - accepts the new version of each file that concerns all tasks
+   * @param reason - why all tasks run again, if that is known already
+   * @returns why all tasks have to run again, if they do
+   */
+  *check(force: boolean, reason?: string): Generator<undefined, string | undefined> {
+    for (const row of this.table.rows()) {
+      if (row.kind === 'created' || row.kind === 'rewritten') this.touched.set(row.path, row.kind);
+      reason ??= this.checkRow(row, force);
+      yield;
+    }
+    if (reason) {
+      this.outdated.length = 0;
+      this.changedNames.clear();
+    }
+    return reason;
+  }
+
+  get hasChangedFiles(): boolean {
+    return this.changedNames.size > 0;
+  }
+
+  namesChangedFile(task: unknown): boolean {
+    return stringsOf(task).some((text) => this.changedNames.has(text) || this.changedNames.has(tailOf(text)));
+  }
+
+  get hasOutdatedRows(): boolean {
+    return this.outdated.length > 0;
+  }
+
+  /** Updates up to `count` outdated rows. Call it in a transaction, once no outcome's task names a changed file. */
+  update(count: number): void {
+    for (const [row, replacement] of this.outdated.splice(-count)) {
+      this.table.delete(row);
+      if (replacement) this.table.add(replacement);
+    }
+  }
+
+  /** Calls `commit` with the function that stores the workers' new reports. It belongs in the outcomes' transaction. */
+  withReports(commit: (storeReports: () => void) => void): void {
+    this.log.consume((reports) =>
+      commit(() => {
+        for (const report of reports) this.store(report);
+      }),
+    );
+  }
+
+  close(): void {
+    this.log.close();
+  }
+
+  /** Notes what has to be done about one row. Returns why all tasks have to run again, if they do. */
+  private checkRow(row: FileRow, force: boolean): string | undefined {
+    const { kind, name } = row;
+    const path = resolve(row.path.startsWith(FROM_WORKING_FOLDER) ? this.workingFolder : this.worker, row.path);
+    if (kind === 'created') {
+      if (!statusOf(path)) this.outdated.push([row]);
+      return undefined;
+    }
+    const current = fingerprintOf(path, kind === 'rewritten' ? 'content' : kind, row);
+    const isSame = current.hash === row.hash;
+    if (isSame || (force && !name)) {
+      if (!isSame || current.stamp !== row.stamp) this.outdated.push([row, { ...row, ...current }]);
+      return undefined;
+    }
+    if (!name) {
+      const use = kind === 'module' ? 'loaded' : 'read';
+      return `the worker has ${use} ${relative(this.workingFolder, path) || '.'}, which has changed`;
+    }
+    this.outdated.push([row]);
+    for (const each of [name, ...tailsOf(path)]) this.changedNames.add(each);
+    return undefined;
+  }
+
+  private store({ use, path: absolute, isRelative, name, hash = '', stamp = '' }: FileReport): void {
+    const fromWorker = (): string => relative(this.worker, absolute);
+    const fromWorkingFolder = (): string => FROM_WORKING_FOLDER + relative(this.workingFolder, absolute);
+    if (use === 'write' || use === 'remove') {
+      if (!name) this.written.add(absolute);
+      for (const path of [fromWorker(), fromWorkingFolder()]) {
+        this.table.deleteWritten(path, name);
+        if (use === 'remove') this.table.deleteInside(path);
+      }
+    } else if (use === 'module' || name || !this.written.has(absolute)) {
+      const row = { path: isRelative ? fromWorkingFolder() : fromWorker(), name, kind: use, hash, stamp };
+      this.table.add(use === 'rewritten' ? this.judgeRewritten(row) : row);
+    }
+  }
+
+  /**
+   * A file that changes while its task runs was edited, or is the task's output. So the task runs once more. If the file
+   * changes then too, or if the task once created it, it is an output.
+   */
+  private judgeRewritten(row: FileRow): FileRow {
+    const earlier = this.touched.get(row.path);
+    if (earlier === 'created') return { ...row, kind: 'created', hash: '', stamp: '' };
+    return earlier ? row : { ...row, hash: UNKNOWN, stamp: '' };
+  }
+}

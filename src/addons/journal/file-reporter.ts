@@ -1,0 +1,176 @@
+// In a worker of an incremental run: decides what a use of a file means for the running task, and writes the log.
+
+import { AsyncLocalStorage } from 'node:async_hooks';
+import fs from 'node:fs';
+import { basename, dirname, isAbsolute, resolve, sep } from 'node:path';
+import { tryOr } from '../../utils/try-or.js';
+import { type Aspect, type Fingerprint, fingerprintOf, OPEN_DATABASE, stampOf, statusOf } from './fingerprint.js';
+import type { FileReport, ObserverOptions } from './read-log.js';
+import { stringsOf, tailOf } from './task-strings.js';
+
+// These are taken before they are wrapped.
+const { constants, fstatSync, openSync, readdirSync, writeSync } = fs;
+
+/** Devices and the state of the system are no input. tsx keeps compiled modules, whose sources count, in its cache. */
+const IGNORED = /^\/(dev|proc|sys)\/|[\\/]tsx-[^\\/]+([\\/]\d+-[\da-f]+)?$/;
+const HAS_SEPARATOR = /[\\/]/;
+const HAS_EXTENSION = /\.\w+$/;
+/** A worker forgets what it has reported after this many files. The journal ignores a repeated report. */
+const MAX_REMEMBERED = 10_000;
+
+type FileUse = Pick<FileReport, 'path' | 'isRelative' | 'name'>;
+
+/** A file that a running task names. */
+interface NamedFile extends FileUse {
+  /** Its stamp when the task first met it. Undefined if it was missing. */
+  readonly before: string | undefined;
+  /** What the task has last done to it through `node:fs`. */
+  use?: 'read' | 'write' | 'append';
+}
+
+export interface ObservedTask {
+  readonly strings: readonly string[];
+  readonly files: Map<string, NamedFile>;
+}
+
+export class FileReporter {
+  /** False once the run is over. A worker of a lasting pool outlives it. */
+  isActive = true;
+  readonly context: AsyncLocalStorage<ObservedTask> = new AsyncLocalStorage();
+  private readonly options: ObserverOptions;
+  private readonly running = new Set<ObservedTask>();
+  private readonly modules = new Set<string>();
+  private readonly reported = new Map<string, Fingerprint>();
+  /** The names in the working directory, by which a string without a separator or an extension can be a path. */
+  private readonly localNames = new Set(tryOr(() => readdirSync('.')));
+  private unsent = '';
+  /** Opened at the first outcome. Until the pool sends tasks, the file may be that of another run. */
+  private log: number | undefined;
+
+  constructor(options: ObserverOptions) {
+    this.options = options;
+  }
+
+  /** Reports a file that a module's import depends on. It concerns all tasks. */
+  load(path: string, aspect: 'module' | 'link' = 'module'): void {
+    if (aspect === 'module') this.modules.add(path);
+    this.reportVersion({ path, isRelative: false, name: '' }, aspect);
+  }
+
+  read(given: string, aspect: Aspect = 'content'): void {
+    const file = this.find(given);
+    // `require` reads a module through `node:fs`.
+    if (!file || (aspect === 'content' && this.modules.has(file.path))) return;
+    // What a task has written itself is no input.
+    if (file.use === 'write' || file.use === 'append') return;
+    file.use = 'read';
+    this.reportVersion(file, aspect);
+  }
+
+  write(given: string, how: 'write' | 'append' | 'remove' = 'write'): void {
+    const file = this.find(given);
+    if (!file) return;
+    file.use = how === 'append' ? how : 'write';
+    // The journal drops what it knows of the file, so a later read has to be reported again.
+    this.reported.delete(keyOf(file, 'content'));
+    this.report(file, how === 'remove' ? how : 'write');
+  }
+
+  /** Native code or a subprocess may use the files that a task names, so these are noted before it runs. */
+  begin(value: unknown): ObservedTask {
+    const task: ObservedTask = { strings: stringsOf(value), files: new Map() };
+    for (const name of task.strings) {
+      const hasFolder = HAS_SEPARATOR.test(name);
+      if (!hasFolder && !HAS_EXTENSION.test(name) && !this.localNames.has(name)) continue;
+      const status = statusOf(name);
+      // Most strings that lead to no file are no paths, such as addresses and dates.
+      const isPath = status ? status.isFile() : hasFolder && statusOf(dirname(name)) !== undefined;
+      const path = isPath && this.resolve(name);
+      if (path) task.files.set(path, { path, isRelative: !isAbsolute(name), name, before: status && stampOf(status) });
+    }
+    this.running.add(task);
+    return task;
+  }
+
+  /** Reports the files that a task names, and writes all reports to the log. Call it before the outcome is sent. */
+  end(task: ObservedTask): void {
+    if (!this.running.delete(task)) return;
+    for (const file of task.files.values()) this.reportNamed(file);
+    try {
+      this.flush();
+    } catch (error) {
+      // A result must not be stored without its files, and the solver could catch an error.
+      writeSync(2, `The worker cannot tell the journal which files it has read: ${(error as Error).message}\n`);
+      process.exit(1);
+    }
+  }
+
+  report({ path, isRelative, name }: FileUse, use: FileReport['use'], version?: Fingerprint): void {
+    const report: FileReport = { use, path, isRelative, name, ...version };
+    this.unsent += `${JSON.stringify(report)}\n`;
+  }
+
+  private reportNamed(file: NamedFile): void {
+    const { path, before, use } = file;
+    // A file that the task has replaced may have been its input too. It counts as the task has left it.
+    if (use === 'write' && before) this.reportVersion(file, 'content');
+    if (use) return;
+    const status = statusOf(path);
+    if ((status && stampOf(status)) === before) this.reportVersion(file, 'content');
+    else if (before) this.reportVersion(file, 'content', 'rewritten');
+    else this.report(file, 'created');
+  }
+
+  /** Reports a version once. Each read checks it again, because an edit during the run could be undone afterwards. */
+  private reportVersion(file: FileUse, aspect: Aspect, use: FileReport['use'] = aspect): void {
+    const key = keyOf(file, use);
+    const known = this.reported.get(key);
+    const version = fingerprintOf(file.path, aspect, known);
+    if (this.reported.size === MAX_REMEMBERED) this.reported.clear();
+    this.reported.set(key, version);
+    if (version.hash !== known?.hash && version.hash !== OPEN_DATABASE) this.report(file, use, version);
+  }
+
+  /** Returns a file as the running task knows it, or without a name. Undefined if it does not count. */
+  private find(given: string): (FileUse & Pick<NamedFile, 'use'>) | undefined {
+    const path = this.resolve(given);
+    if (!path) return undefined;
+    // The steps of a generator or an Observable run outside the context of its task.
+    const task = this.context.getStore() ?? (this.running.size === 1 ? [...this.running][0] : undefined);
+    const known = task?.files.get(path);
+    if (known) return known;
+    const lastSegment = basename(path);
+    const name = task?.strings.find((text) => text.includes(lastSegment) && path.endsWith(sep + tailOf(text))) ?? '';
+    const file = { path, isRelative: !isAbsolute(given), name };
+    if (!name) return file;
+    const status = statusOf(path);
+    const named = { ...file, before: status && stampOf(status) };
+    task?.files.set(path, named);
+    return named;
+  }
+
+  private resolve(given: string): string | undefined {
+    const path = resolve(given);
+    const { journal } = this.options;
+    const isOfJournal = path.startsWith(journal) && /^(-wal|-shm|\.lock|\.reads)?$/.test(path.slice(journal.length));
+    return isOfJournal || IGNORED.test(path) ? undefined : path;
+  }
+
+  private flush(): void {
+    const text = this.unsent;
+    this.unsent = '';
+    if (!text || !this.isActive) return;
+    try {
+      this.log ??= openSync(this.options.log, constants.O_WRONLY | constants.O_APPEND);
+    } catch (error) {
+      if ((error as NodeJS.ErrnoException).code !== 'ENOENT') throw error;
+    }
+    // The run deletes the log at its end.
+    this.isActive = this.log !== undefined && fstatSync(this.log).nlink > 0;
+    if (!this.isActive) return;
+    // With a single write, the lines of several workers cannot mix.
+    if (writeSync(this.log as number, text) < Buffer.byteLength(text)) throw new Error('the disk is full');
+  }
+}
+
+const keyOf = ({ path, name }: FileUse, use: FileReport['use']): string => `${use}\0${name}\0${path}`;

@@ -1,0 +1,56 @@
+// The queries on the table `files`, in which an incremental journal keeps what its workers have read.
+
+import { sep } from 'node:path';
+import type { Database, SqlValue } from './connection.js';
+import { checksumOf, type FileRow } from './schema.js';
+
+const PAGE_ROWS = 256;
+const KEY = '(path, name, kind, hash)';
+/** A module counts even if a worker has written it, and so does a file that only other tasks name. */
+const IS_WRITTEN = "kind != 'module' AND name IN ('', ?)";
+
+const keyOf = ({ path, name, kind, hash }: FileRow): SqlValue[] => [path, name, kind, hash];
+
+export class FileTable {
+  private readonly database: Database;
+  private readonly verify: (columns: readonly SqlValue[]) => void;
+
+  /** @param verify - throws unless the last column of a row is its checksum */
+  constructor(database: Database, verify: FileTable['verify']) {
+    this.database = database;
+    this.verify = verify;
+  }
+
+  /** Yields the verified rows. It reads in pages, so that no statement stays open while the caller pauses. */
+  *rows(): Generator<FileRow, undefined> {
+    const sql = `SELECT * FROM files WHERE ${KEY} > (?, ?, ?, ?) ORDER BY path, name, kind, hash LIMIT ${PAGE_ROWS}`;
+    for (let after: SqlValue[] = ['', '', '', '']; ;) {
+      const page = [...this.database.iterate<FileRow>(sql, ...after)];
+      if (page.length === 0) return;
+      for (const row of page) this.verify(Object.values(row));
+      yield* page;
+      after = keyOf(page.at(-1) as FileRow);
+    }
+  }
+
+  /** Another version of the same file stays, so that the next run finds at least one of them changed. */
+  add(row: FileRow): void {
+    const columns = [...keyOf(row), row.stamp];
+    this.database.run('REPLACE INTO files VALUES (?, ?, ?, ?, ?, ?)', ...columns, checksumOf(columns));
+  }
+
+  delete(row: FileRow): void {
+    this.database.run(`DELETE FROM files WHERE ${KEY} = (?, ?, ?, ?)`, ...keyOf(row));
+  }
+
+  /** Forgets a file that a task has written. `name` is the string by which the task names it, or else empty. */
+  deleteWritten(path: string, name: string): void {
+    this.database.run(`DELETE FROM files WHERE path = ? AND ${IS_WRITTEN}`, path, name);
+  }
+
+  deleteInside(folder: string): void {
+    const afterSeparator = String.fromCharCode(sep.charCodeAt(0) + 1);
+    const sql = `DELETE FROM files WHERE path > ? AND path < ? AND ${IS_WRITTEN}`;
+    this.database.run(sql, folder + sep, folder + afterSeparator, '');
+  }
+}

@@ -1,0 +1,166 @@
+// The preload of the workers of an incremental run. It sees their modules and their calls of `node:fs`, but not what
+// native code or a subprocess does.
+//
+// `--permission-audit` would see more with less code, but under it `fsync` and `fchmod` throw.
+
+import fs from 'node:fs';
+import { createRequire, findPackageJSON, registerHooks, syncBuiltinESMExports } from 'node:module';
+import { join, resolve } from 'node:path';
+import { fileURLToPath } from 'node:url';
+import { toFlags } from '../../base/platform/node/flags.js';
+import type { WorkerPreload } from '../../base/platform/node/load-request.js';
+import { tryOr } from '../../utils/try-or.js';
+import { FileReporter } from './file-reporter.js';
+import { fingerprintOf, statusOf, UNKNOWN } from './fingerprint.js';
+import type { ObserverOptions } from './read-log.js';
+
+/** The journal puts this before the code. */
+declare const OPTIONS: ObserverOptions;
+
+const { O_APPEND, O_TRUNC, O_WRONLY } = fs.constants;
+/** What `require` tries for a relative path that leads to no file. */
+const GUESSED_ENDINGS = ['.js', '.json', '.ts', '/index.js'];
+
+const reporter = new FileReporter(OPTIONS);
+/** Keeps the reporter's own calls from counting. */
+let isReporting = false;
+
+function quietly(report: () => void): void {
+  if (isReporting || !reporter.isActive) return;
+  isReporting = true;
+  try {
+    report();
+  } finally {
+    isReporting = false;
+  }
+}
+
+/** Anything else is a descriptor, whose file was reported when it was opened, or a mistake that Node will report. */
+const pathOf = (given: unknown): string | undefined =>
+  typeof given === 'string' || given instanceof Uint8Array
+    ? Buffer.from(given).toString()
+    : tryOr(() => fileURLToPath(given as URL));
+
+/** Makes the functions with these names, in all their forms, first pass the argument at `index` to `note`. */
+function observe(names: string, note: (path: string, next: unknown) => void, index = 0): void {
+  const apply = (original: () => unknown, self: unknown, args: unknown[]): unknown => {
+    quietly(() => {
+      const path = typeof args[index] === 'number' ? undefined : pathOf(args[index]);
+      if (path) note(path, args[index + 1]);
+    });
+    return Reflect.apply(original, self, args);
+  };
+  for (const owner of [fs, fs.promises]) {
+    for (const name of names.split(' ').flatMap((each) => [each, `${each}Sync`])) {
+      // Unlike a new function, a proxy keeps the properties of the original, such as `util.promisify.custom`.
+      if (name in owner) Reflect.set(owner, name, new Proxy(Reflect.get(owner, name), { apply }));
+    }
+  }
+}
+
+/** A file that keeps its content and can be read, as with `r+`, counts as read. */
+function noteOpen(path: string, flags: unknown): void {
+  const has = (letter: string, bits: number): unknown =>
+    typeof flags === 'number' ? flags & bits : typeof flags === 'string' && flags.includes(letter);
+  if (has('a', O_APPEND)) reporter.write(path, 'append');
+  else if (has('w', O_WRONLY | O_TRUNC)) reporter.write(path);
+  else reporter.read(path);
+}
+
+/** Node copies a folder natively. */
+function noteCopied(path: string): void {
+  reporter.read(path);
+  if (!statusOf(path)?.isDirectory()) return;
+  reporter.read(path, 'tree');
+  const names = tryOr(() => fs.readdirSync(path, { recursive: true, encoding: 'utf8' }), []);
+  for (const name of names) reporter.read(join(path, name));
+}
+
+function observeFileSystem(): void {
+  observe('open', noteOpen);
+  observe('readFile stat lstat access exists openAsBlob link', (path) => reporter.read(path));
+  observe('readlink', (path) => reporter.read(path, 'link'));
+  observe('readdir opendir', (path, options) => reporter.read(path, Object(options).recursive ? 'tree' : 'names'));
+  observe('copyFile cp', noteCopied);
+  observe('writeFile truncate unlink', (path) => reporter.write(path));
+  observe('appendFile mkdir', (path) => reporter.write(path, 'append'));
+  observe('rm rmdir rename', (path) => reporter.write(path, 'remove'));
+  observe('copyFile cp rename link symlink', (path) => reporter.write(path), 1);
+  syncBuiltinESMExports();
+  const { loadEnvFile } = process;
+  process.loadEnvFile = (path = '.env') => {
+    quietly(() => reporter.read(pathOf(path) ?? ''));
+    loadEnvFile(path);
+  };
+}
+
+/**
+ * Reports the files that decide where an import leads. One that is missing may be there next time, and an update may
+ * move the link to a package, and leave the old files in place.
+ */
+function noteSignposts(specifier: string, parent: string, isFound: boolean): void {
+  if (/^(\.\.?(\/|$)|\/|file:)/.test(specifier)) {
+    const path = fileURLToPath(new URL(specifier, parent));
+    for (const ending of ['', ...(isFound ? [] : GUESSED_ENDINGS)]) reporter.load(path + ending);
+    return;
+  }
+  const [name] = /^(@[^/]+\/)?[^/:#]+(?=\/|$)/.exec(specifier) ?? [];
+  for (const folder of (name && createRequire(parent).resolve.paths(name)) || []) {
+    const manifest = join(folder, name as string, 'package.json');
+    reporter.load(manifest);
+    if (!statusOf(manifest)) continue;
+    reporter.load(join(folder, name as string), 'link');
+    return;
+  }
+  // What remains is a `#name`, or a package that imports itself.
+  const ownManifest = isFound && findPackageJSON(parent);
+  if (ownManifest) reporter.load(ownManifest);
+}
+
+function observeModules(): void {
+  // Flags such as `--require` have loaded these already.
+  for (const path of Object.keys(createRequire(OPTIONS.journal).cache)) reporter.load(path);
+  registerHooks({
+    resolve(specifier, context, next) {
+      let url: string | undefined;
+      try {
+        const resolved = next(specifier, context);
+        ({ url } = resolved);
+        return resolved;
+      } finally {
+        quietly(() => noteImport(specifier, context.parentURL, url));
+      }
+    },
+  });
+}
+
+/** @param url - undefined if the import fails, which the worker may catch */
+function noteImport(specifier: string, parent: string | undefined, url: string | undefined): void {
+  if (url && !url.startsWith('file:')) return;
+  if (url) reporter.load(fileURLToPath(url));
+  // An invalid specifier must fail with the error of Node.
+  if (parent?.startsWith('file:')) tryOr(() => noteSignposts(specifier, parent, url !== undefined));
+}
+
+/** Node read these when the process started. If one has changed since, the version of its variables is not known. */
+function noteEnvFiles(): void {
+  for (const flag of [...OPTIONS.flags, ...toFlags(process.execArgv)]) {
+    const [, given] = /^--env-file(?:-if-exists)?=(.*)/s.exec(flag.join('=')) ?? [];
+    if (!given) continue;
+    const path = resolve(given);
+    const isNewer = Number(statusOf(path)?.ctimeMs) > OPTIONS.startedAt;
+    const version = isNewer ? { hash: UNKNOWN, stamp: '' } : fingerprintOf(path, 'module');
+    reporter.report({ path, isRelative: false, name: '' }, 'module', version);
+  }
+}
+
+noteEnvFiles();
+observeModules();
+observeFileSystem();
+
+export const wrapSolver: WorkerPreload['wrapSolver'] = (solve) => (value, context) => {
+  if (!reporter.isActive) return solve(value, context);
+  const task = reporter.begin(value);
+  context.beforeOutcome = [...(context.beforeOutcome ?? []), () => quietly(() => reporter.end(task))];
+  return reporter.context.run(task, solve, value, context);
+};
