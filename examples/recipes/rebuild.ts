@@ -1,4 +1,4 @@
-import { mkdir, readdir, rm, stat, writeFile } from 'node:fs/promises';
+import { mkdir, readdir, rm, writeFile } from 'node:fs/promises';
 import { join } from 'node:path';
 import { saveWith, type WorkerOf, workerPool } from 'rearguard';
 import { fileJournal } from 'rearguard/journal';
@@ -9,18 +9,11 @@ const worker: WorkerOf<typeof solver> = new URL('./rebuild.worker.ts', import.me
 const names = new Set((await readdir('input')).filter((name) => name.endsWith('.json')));
 await mkdir('output', { recursive: true });
 
-async function* files() {
-  for (const name of names) {
-    const { size, ctimeMs } = await stat(join('input', name));
-    yield { name, size, ctimeMs };
-  }
-}
-
 const journal = fileJournal('output/rebuild.journal', {
-  id: (file) => file.name,
+  id: (name: string) => name,
   incremental: true,
 });
-const saved$ = workerPool({ scheduler: files, worker, journal }).pipe(
+const saved$ = workerPool({ scheduler: names, worker, journal }).pipe(
   saveWith(({ name, bytes }) => writeFile(join('output', `${name}.gz`), bytes)),
   count(),
 );

@@ -31,7 +31,8 @@ test('rebuilds the edited and the added file, and removes the output of the dele
   const { input, run, outputs } = await builtFolder();
   expect(await run()).toEqual(rebuilt(0));
 
-  // The edit keeps the size.
+  // An edit that keeps the content is no change, and one that keeps the size is.
+  writeFileSync(input('c.json'), '3');
   writeFileSync(input('a.json'), '9');
   writeFileSync(input('d.json'), '4');
   rmSync(input('b.json'));
