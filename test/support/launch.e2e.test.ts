@@ -35,6 +35,10 @@ describe('a test subprocess', () => {
   });
 });
 
+it('a program without an environment gets that of the test, with its PATH', async () => {
+  expect((await runProgram('node', ['--print', 'process.env.PATH'])).stdout).toBe(`${process.env.PATH}\n`);
+});
+
 it('a program gets only the given environment, keeps its last line break and adds no signal handler', async () => {
   const handlers = process.listenerCount('SIGTERM');
   const result = runProgram(process.execPath, ['--print', 'process.env.VITEST'], { env: {} });

@@ -3,8 +3,8 @@ import { EventEmitter } from 'node:events';
 import { existsSync } from 'node:fs';
 import { execa } from 'execa';
 
-/** execa, without the defaults that would change what a test observes. Rejects if the program fails. */
-export const runProgram = execa({
+/** execa, without the defaults that would change what a test observes. */
+const run = execa({
   stripFinalNewline: false,
   extendEnv: false,
   // A program that ignores SIGTERM must not appear to have obeyed it.
@@ -12,6 +12,15 @@ export const runProgram = execa({
   // Its signal handlers would count as leaks, and as handlers of the application.
   cleanup: false,
 });
+
+/**
+ * Runs a program, and rejects if it fails. It gets only the given `env`, or else that of this process.
+ * @type {typeof run}
+ */
+export const runProgram = (command, ...rest) => {
+  const [args, options] = Array.isArray(rest[0]) ? rest : [[], ...rest];
+  return run(command, args, { ...options, env: options?.env ?? process.env });
+};
 
 /**
  * @typedef {{ code: number | null, stdout: string, stderr: string }} Ending `code` is null after a fatal signal.
