@@ -18,9 +18,14 @@ export class TicketRelay {
    */
   private readonly inputs = new Map<number, { readonly claim: Claim; pending: number }>();
   private readonly attachOwn: AttachTicket | undefined;
+  private readonly isFromQueue: boolean | undefined;
 
-  /** @param attachOwn - given if the stream has a journal */
-  constructor(attachOwn?: AttachTicket) {
+  /**
+   * @param isFromQueue - a queue hears of its own stream's failures through `onOutcome`, so its tickets carry none
+   * @param attachOwn - given if the stream has a journal
+   */
+  constructor(isFromQueue: boolean | undefined, attachOwn?: AttachTicket) {
+    this.isFromQueue = isFromQueue;
     this.attachOwn = attachOwn;
   }
 
@@ -53,7 +58,9 @@ export class TicketRelay {
     // The result becomes one more holder of the claim.
     const ticket = this.inputs.get(task.index)?.claim.join();
     this.complete(task);
-    if (this.attachOwn) return this.attachOwn(task, result, ticket);
+    const own = this.attachOwn?.(task, result, ticket);
+    // The journal may come from another copy of the package, whose class `isTicketed` would not know.
+    if (own) return new Ticketed(own.value, own.ticket, own.onEmit);
     return ticket ? new Ticketed(result, ticket) : result;
   }
 
@@ -86,7 +93,7 @@ export class TicketRelay {
   drop({ index }: Pick<Task, 'index'>, failure?: ConsumerFailure): void {
     const input = this.inputs.get(index);
     this.inputs.delete(index);
-    input?.claim.release(false, failure);
+    input?.claim.release(false, this.isFromQueue ? undefined : failure);
   }
 
   dropAll(): void {

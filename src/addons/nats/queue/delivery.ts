@@ -34,8 +34,6 @@ export class Delivery {
   isFailureCounted = false;
   /** Whether the task was cancelled because a callback such as `processResult` threw, for any task. */
   hasCallbackFailed = false;
-  /** Why the pool has cancelled the task. A ticket that fails with this error has not reached a later stage. */
-  cancellation: { readonly reason: unknown } | undefined;
   private readonly store: QueueStore;
   /** The history that was last read or passed to `write`. `NO_HISTORY` stands for the absence of a record. */
   private stored = NO_HISTORY;
