@@ -51,7 +51,7 @@ export async function readStart(blocks: LineBlocks, firstLine: number): Promise<
 
 /**
  * The delimiter is a tab if the header has one, or else the one with which most of the first rows fit the header, or in
- * a tie the most frequent in the header, where a comma before a space does not count.
+ * a tie the most frequent in the header, where a comma before a space counts only if the first row has one too.
  *
  * @throws FormatError: the header does not tell the delimiter.
  */
@@ -66,7 +66,8 @@ export function delimiterOf(start: readonly InputLine[], { isTsv, quotes, firstL
     row.length >= filledWidthOf(names) && filledWidthOf(row) <= names.length;
   const fitting = (each: string): number =>
     rows.slice(0, COMPARED_ROWS).filter((row) => fits(row.split(each), header.split(each))).length;
-  const frequency = (each: string): number => header.replaceAll(', ', '').split(each).length;
+  const counted = rows[0]?.includes(', ') ? header : header.replaceAll(', ', '');
+  const frequency = (each: string): number => counted.split(each).length;
   const found = DELIMITERS.filter((each) => header.includes(each));
   const [best] = found.sort((a, b) => fitting(b) - fitting(a) || frequency(b) - frequency(a));
   if (best && !isTsv) return best;
