@@ -665,8 +665,8 @@ it('a buffer moves again once the memory of WebAssembly is off the transfer list
     runWithPool(
       'await pool.run(0); console.log(await pool.run(1));',
       `import { exposeSolver, transfer } from 'rearguard/worker';
-      const pixels = new Uint8Array(2 ** 16);
-      const heap = new Uint8Array(new WebAssembly.Memory({ initial: 1 }).buffer);
+      const pixels = new Uint8Array(2 ** 20);
+      const heap = new Uint8Array(new WebAssembly.Memory({ initial: 16 }).buffer);
       export default exposeSolver((isSecond) => {
         if (isSecond) return pixels.buffer.detached ? 'moved' : 'copied';
         ${returning}
@@ -674,6 +674,7 @@ it('a buffer moves again once the memory of WebAssembly is off the transfer list
     );
   expect(await run('return transfer({ pixels, heap }, [pixels.buffer, heap.buffer]);')).toMatchObject({
     stdout: 'copied\n',
+    stderr: expect.stringContaining('REARGUARD_BUFFER_NOT_TRANSFERRED'),
   });
   expect(await run('return transfer({ pixels, heap }, [pixels.buffer]);')).toMatchObject({ stdout: 'moved\n' });
 });
