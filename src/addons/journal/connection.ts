@@ -10,6 +10,8 @@ export const SQLITE_CORRUPT = 11;
 export const SQLITE_NOTADB = 26;
 
 export type SqlValue = string | number | Uint8Array | null;
+/** A row as an array, which Node builds three times as fast as an object. */
+export type Columns = readonly SqlValue[];
 
 /** A SQLite connection that caches its statements. */
 export class Database {
@@ -39,8 +41,17 @@ export class Database {
 
   /** Returns the first column of the first row, if there is one. */
   value<V>(sql: string, ...parameters: SqlValue[]): V {
-    const row = this.get<object>(sql, ...parameters);
-    return row && Object.values(row)[0];
+    return this.row(sql, ...parameters)?.[0] as V;
+  }
+
+  /** Returns the columns of the first row, if there is one. */
+  row(sql: string, ...parameters: SqlValue[]): Columns | undefined {
+    return this.prepare(sql, /* returnArrays */ true).get(...parameters) as Columns | undefined;
+  }
+
+  /** Iterates over the columns of each row. */
+  rows(sql: string, ...parameters: SqlValue[]): Iterable<Columns> {
+    return this.prepare(sql, /* returnArrays */ true).iterate(...parameters) as Iterable<unknown> as Iterable<Columns>;
   }
 
   iterate<Row>(sql: string, ...parameters: SqlValue[]): Iterable<Row> {
@@ -81,12 +92,13 @@ export class Database {
     if (this.connection.isOpen && this.connection.isTransaction) this.run('ROLLBACK');
   }
 
-  private prepare(sql: string): StatementSync {
+  private prepare(sql: string, returnArrays = false): StatementSync {
     let statement = this.statements.get(sql);
     if (!statement) {
       statement = this.connection.prepare(sql);
       this.statements.set(sql, statement);
     }
+    statement.setReturnArrays(returnArrays);
     return statement;
   }
 }
