@@ -5,6 +5,7 @@
 // The load `incremental` reruns 200,000 tasks of 0.16 ms, of which 1 % have changed. Its target is a share of the first
 // run's CPU time, which includes the start of the workers. With trivial tasks, it also checks that time and memory grow
 // at most linearly up to ten times that size. The exit code is 1 if a target is missed.
+// The load `overhead` writes its table into RESULTS.md, where its method is.
 import { parseOptions } from '../support/options.mjs';
 import { formatRatio, printLoad } from '../support/print.mjs';
 import { measureLoad } from '../support/rounds.mjs';
@@ -12,8 +13,9 @@ import { has, relativeScore } from '../support/statistics.mjs';
 import { measureIds } from './ids.mjs';
 import { measureIncremental } from './incremental.mjs';
 import { LOADS } from './loads.mjs';
+import { measureOverhead } from './overhead.mjs';
 
-const WITH_TARGETS = { ids: measureIds, incremental: measureIncremental };
+const WITH_TARGETS = { ids: measureIds, incremental: measureIncremental, overhead: measureOverhead };
 
 export async function journal(args) {
   const { loads, ...options } = parseOptions(args, LOADS);
