@@ -1,18 +1,21 @@
 // In a worker of an incremental run: decides what a use of a file means for the running task, and writes the log.
 
 import { AsyncLocalStorage } from 'node:async_hooks';
-import fs from 'node:fs';
-import { basename, dirname, isAbsolute, resolve, sep } from 'node:path';
+import fs, { type BigIntStats } from 'node:fs';
+import { tmpdir, userInfo } from 'node:os';
+import { basename, dirname, isAbsolute, join, resolve, sep } from 'node:path';
 import { tryOr } from '../../utils/try-or.js';
-import { type Aspect, type Fingerprint, fingerprintOf, OPEN_DATABASE, stampOf, statusOf } from './fingerprint.js';
+import { type Aspect, type Fingerprint, fingerprintOf, MISSING, OPEN_DATABASE, stampOf, statusOf } from './fingerprint.js';
 import type { FileReport, ObserverOptions } from './read-log.js';
 import { stringsOf, tailOf } from './task-strings.js';
 
 // These are taken before they are wrapped.
 const { constants, fstatSync, openSync, readdirSync, writeSync } = fs;
 
-/** Devices and the state of the system are no input. tsx keeps compiled modules, whose sources count, in its cache. */
-const IGNORED = /^\/(dev|proc|sys)\/|[\\/]tsx-[^\\/]+([\\/]\d+-[\da-f]+)?$/;
+/** Devices and the state of the system are no input. */
+const IGNORED = /^\/(dev(?!\/shm)|proc|sys)\//;
+const DATABASE = /\.(db|duckdb|sqlite3?)$/;
+const USER = process.geteuid?.() ?? tryOr(() => userInfo().username);
 const HAS_SEPARATOR = /[\\/]/;
 const HAS_EXTENSION = /\.\w+$/;
 /** A worker forgets what it has reported after this many files. The journal ignores a repeated report. */
@@ -22,7 +25,7 @@ type FileUse = Pick<FileReport, 'path' | 'isRelative' | 'name'>;
 
 /** A file that a running task names. */
 interface NamedFile extends FileUse {
-  /** Its stamp when the task first met it. Undefined if it was missing. */
+  /** Its state when the task first met it. Undefined if it was missing. */
   readonly before: string | undefined;
   /** What the task has last done to it through `node:fs`. */
   use?: 'read' | 'write' | 'append';
@@ -30,6 +33,8 @@ interface NamedFile extends FileUse {
 
 export interface ObservedTask {
   readonly strings: readonly string[];
+  /** The same strings by their last segment. It is made when the task first uses a file by another path. */
+  byLastSegment?: Map<string, string[]>;
   readonly files: Map<string, NamedFile>;
 }
 
@@ -43,6 +48,8 @@ export class FileReporter {
   private readonly reported = new Map<string, Fingerprint>();
   /** The names in the working directory, by which a string without a separator or an extension can be a path. */
   private readonly localNames = new Set(tryOr(() => readdirSync('.')));
+  /** Nothing in these counts. tsx keeps compiled modules, whose sources count, in its cache. */
+  private readonly scratchFolders = new Set(['tsx', 'tsx-cache'].map((name) => join(tmpdir(), `${name}-${USER}`)));
   private unsent = '';
   /** Opened at the first outcome. Until the pool sends tasks, the file may be that of another run. */
   private log: number | undefined;
@@ -67,6 +74,31 @@ export class FileReporter {
     this.reportVersion(file, aspect);
   }
 
+  /** A look at the status of a named file leaves open whether it is an input or an output. The task's end shows that. */
+  look(given: string): void {
+    if (!this.find(given)?.name) this.read(given);
+  }
+
+  /** A file that is opened for reading and writing counts as replaced if the task names it, and else as read. */
+  update(given: string): void {
+    if (this.find(given)?.name) this.write(given);
+    else this.read(given);
+  }
+
+  /** A folder that was there all along stays an input. Another worker may have made it since this one has missed it. */
+  makeFolder(given: string): void {
+    const file = this.find(given);
+    const wasMissed = file && this.reported.get(keyOf(file, 'content'))?.hash === MISSING;
+    if (wasMissed || !statusOf(given)) this.write(given, 'append');
+  }
+
+  addScratchFolder(given: string): void {
+    this.scratchFolders.add(resolve(given));
+    // The oldest folder is long gone, unless it lasts as long as the worker. Then its files count, which is safe.
+    const [oldest] = this.scratchFolders;
+    if (this.scratchFolders.size > MAX_REMEMBERED) this.scratchFolders.delete(oldest as string);
+  }
+
   write(given: string, how: 'write' | 'append' | 'remove' = 'write'): void {
     const file = this.find(given);
     if (!file) return;
@@ -86,7 +118,7 @@ export class FileReporter {
       // Most strings that lead to no file are no paths, such as addresses and dates.
       const isPath = status ? status.isFile() : hasFolder && statusOf(dirname(name)) !== undefined;
       const path = isPath && this.resolve(name);
-      if (path) task.files.set(path, { path, isRelative: !isAbsolute(name), name, before: status && stampOf(status) });
+      if (path) task.files.set(path, { path, isRelative: !isAbsolute(name), name, before: stateOf(status) });
     }
     this.running.add(task);
     return task;
@@ -115,10 +147,10 @@ export class FileReporter {
     // A file that the task has replaced may have been its input too. It counts as the task has left it.
     if (use === 'write' && before) this.reportVersion(file, 'content');
     if (use) return;
-    const status = statusOf(path);
-    if ((status && stampOf(status)) === before) this.reportVersion(file, 'content');
-    else if (before) this.reportVersion(file, 'content', 'rewritten');
-    else this.report(file, 'created');
+    if (stateOf(statusOf(path)) === before) this.reportVersion(file, 'content');
+    else if (!before) this.report(file, 'created');
+    else if (DATABASE.test(path)) this.report(file, 'write');
+    else this.reportVersion(file, 'content', 'rewritten');
   }
 
   /** Reports a version once. Each read checks it again, because an edit during the run could be undone afterwards. */
@@ -135,25 +167,33 @@ export class FileReporter {
   private find(given: string): (FileUse & Pick<NamedFile, 'use'>) | undefined {
     const path = this.resolve(given);
     if (!path) return undefined;
-    // The steps of a generator or an Observable run outside the context of its task.
-    const task = this.context.getStore() ?? (this.running.size === 1 ? [...this.running][0] : undefined);
+    const task = this.currentTask();
     const known = task?.files.get(path);
     if (known) return known;
-    const lastSegment = basename(path);
-    const name = task?.strings.find((text) => text.includes(lastSegment) && path.endsWith(sep + tailOf(text))) ?? '';
+    const name = task ? nameOf(path, task) : '';
     const file = { path, isRelative: !isAbsolute(given), name };
     if (!name) return file;
-    const status = statusOf(path);
-    const named = { ...file, before: status && stampOf(status) };
+    const named = { ...file, before: stateOf(statusOf(path)) };
     task?.files.set(path, named);
     return named;
+  }
+
+  /** An Observable runs outside the context of its task, and a queue in the worker may keep that of an earlier one. */
+  private currentTask(): ObservedTask | undefined {
+    const task = this.running.size === 1 ? [...this.running][0] : this.context.getStore();
+    return task && this.running.has(task) ? task : undefined;
   }
 
   private resolve(given: string): string | undefined {
     const path = resolve(given);
     const { journal } = this.options;
     const isOfJournal = path.startsWith(journal) && /^(-wal|-shm|\.lock|\.reads)?$/.test(path.slice(journal.length));
-    return isOfJournal || IGNORED.test(path) ? undefined : path;
+    return isOfJournal || IGNORED.test(path) || this.isScratch(path) ? undefined : path;
+  }
+
+  private isScratch(path: string): boolean {
+    const parent = dirname(path);
+    return this.scratchFolders.has(path) || (parent !== path && this.isScratch(parent));
   }
 
   private flush(): void {
@@ -172,5 +212,15 @@ export class FileReporter {
     if (writeSync(this.log as number, text) < Buffer.byteLength(text)) throw new Error('the disk is full');
   }
 }
+
+/** Returns the string by which a task names a file, or else an empty one. */
+function nameOf(path: string, task: ObservedTask): string {
+  task.byLastSegment ??= Map.groupBy(task.strings, (text) => basename(text));
+  return task.byLastSegment.get(basename(path))?.find((text) => path.endsWith(sep + tailOf(text))) ?? '';
+}
+
+/** New files in a folder are no change of the folder itself. */
+const stateOf = (status: BigIntStats | undefined): string | undefined =>
+  status && (status.isFile() ? stampOf(status) : 'no file');
 
 const keyOf = ({ path, name }: FileUse, use: FileReport['use']): string => `${use}\0${name}\0${path}`;

@@ -3,10 +3,12 @@
 //
 // `--permission-audit` would see more with less code, but under it `fsync` and `fchmod` throw.
 
+import { AsyncLocalStorage } from 'node:async_hooks';
 import fs from 'node:fs';
 import { createRequire, findPackageJSON, registerHooks, syncBuiltinESMExports } from 'node:module';
-import { join, resolve } from 'node:path';
+import { dirname, join, resolve } from 'node:path';
 import { fileURLToPath } from 'node:url';
+import { isGeneratorObject } from 'node:util/types';
 import { toFlags } from '../../base/platform/node/flags.js';
 import type { WorkerPreload } from '../../base/platform/node/load-request.js';
 import { tryOr } from '../../utils/try-or.js';
@@ -17,7 +19,7 @@ import type { ObserverOptions } from './read-log.js';
 /** The journal puts this before the code. */
 declare const OPTIONS: ObserverOptions;
 
-const { O_APPEND, O_TRUNC, O_WRONLY } = fs.constants;
+const { O_APPEND, O_RDWR, O_TRUNC, O_WRONLY } = fs.constants;
 /** What `require` tries for a relative path that leads to no file. */
 const GUESSED_ENDINGS = ['.js', '.json', '.ts', '/index.js'];
 
@@ -41,15 +43,8 @@ const pathOf = (given: unknown): string | undefined =>
     ? Buffer.from(given).toString()
     : tryOr(() => fileURLToPath(given as URL));
 
-/** Makes the functions with these names, in all their forms, first pass the argument at `index` to `note`. */
-function observe(names: string, note: (path: string, next: unknown) => void, index = 0): void {
-  const apply = (original: () => unknown, self: unknown, args: unknown[]): unknown => {
-    quietly(() => {
-      const path = typeof args[index] === 'number' ? undefined : pathOf(args[index]);
-      if (path) note(path, args[index + 1]);
-    });
-    return Reflect.apply(original, self, args);
-  };
+/** Sends the calls of the functions with these names, in all their forms, to `apply`. */
+function wrap(names: string, apply: (original: () => unknown, self: unknown, args: unknown[]) => unknown): void {
   for (const owner of [fs, fs.promises]) {
     for (const name of names.split(' ').flatMap((each) => [each, `${each}Sync`])) {
       // Unlike a new function, a proxy keeps the properties of the original, such as `util.promisify.custom`.
@@ -58,12 +53,40 @@ function observe(names: string, note: (path: string, next: unknown) => void, ind
   }
 }
 
-/** A file that keeps its content and can be read, as with `r+`, counts as read. */
+/** Makes the functions with these names first pass their arguments to `note`, from the path at `index` on. */
+function observe(names: string, note: (path: string, ...rest: unknown[]) => void, index = 0): void {
+  wrap(names, (original, self, args) => {
+    quietly(() => {
+      const path = typeof args[index] === 'number' ? undefined : pathOf(args[index]);
+      if (path) note(path, ...args.slice(index + 1));
+    });
+    return Reflect.apply(original, self, args);
+  });
+}
+
+/** A temporary folder may be filled and removed where the wrappers cannot see it. Only the result has its path. */
+function observeTemporaryFolders(): void {
+  const note = <V>(made: V): V => {
+    const path = pathOf(Object(made).path ?? made);
+    if (path) reporter.addScratchFolder(path);
+    return made;
+  };
+  wrap('mkdtemp mkdtempDisposable', (original, self, args) => {
+    const callback = args.at(-1);
+    if (typeof callback === 'function') {
+      args[args.length - 1] = (error: unknown, made: unknown) => callback(error, note(made));
+    }
+    const made = Reflect.apply(original, self, args);
+    return made instanceof Promise ? made.then(note) : note(made);
+  });
+}
+
 function noteOpen(path: string, flags: unknown): void {
   const has = (letter: string, bits: number): unknown =>
     typeof flags === 'number' ? flags & bits : typeof flags === 'string' && flags.includes(letter);
   if (has('a', O_APPEND)) reporter.write(path, 'append');
   else if (has('w', O_WRONLY | O_TRUNC)) reporter.write(path);
+  else if (has('+', O_RDWR)) reporter.update(path);
   else reporter.read(path);
 }
 
@@ -78,14 +101,18 @@ function noteCopied(path: string): void {
 
 function observeFileSystem(): void {
   observe('open', noteOpen);
-  observe('readFile stat lstat access exists openAsBlob link', (path) => reporter.read(path));
+  observe('readFile openAsBlob link', (path) => reporter.read(path));
+  observe('stat lstat access exists', (path) => reporter.look(path));
   observe('readlink', (path) => reporter.read(path, 'link'));
   observe('readdir opendir', (path, options) => reporter.read(path, Object(options).recursive ? 'tree' : 'names'));
   observe('copyFile cp', noteCopied);
-  observe('writeFile truncate unlink', (path) => reporter.write(path));
-  observe('appendFile mkdir', (path) => reporter.write(path, 'append'));
+  observe('writeFile', (path, _data, options) => noteOpen(path, Object(options).flag ?? 'w'));
+  observe('appendFile', (path) => reporter.write(path, 'append'));
+  observe('truncate unlink', (path) => reporter.write(path));
+  observe('mkdir', (path) => reporter.makeFolder(path));
   observe('rm rmdir rename', (path) => reporter.write(path, 'remove'));
   observe('copyFile cp rename link symlink', (path) => reporter.write(path), 1);
+  observeTemporaryFolders();
   syncBuiltinESMExports();
   const { loadEnvFile } = process;
   process.loadEnvFile = (path = '.env') => {
@@ -118,8 +145,12 @@ function noteSignposts(specifier: string, parent: string, isFound: boolean): voi
 }
 
 function observeModules(): void {
-  // Flags such as `--require` have loaded these already.
+  // The flags `--require` and `--import` have loaded these already.
   for (const path of Object.keys(createRequire(OPTIONS.journal).cache)) reporter.load(path);
+  for (const flag of toFlags(process.execArgv)) {
+    const [, given] = /^--import=([./].*)/s.exec(flag.join('=')) ?? [];
+    if (given) reporter.load(resolve(given));
+  }
   registerHooks({
     resolve(specifier, context, next) {
       let url: string | undefined;
@@ -138,8 +169,16 @@ function observeModules(): void {
 function noteImport(specifier: string, parent: string | undefined, url: string | undefined): void {
   if (url && !url.startsWith('file:')) return;
   if (url) reporter.load(fileURLToPath(url));
+  if (url && /\.[cm]?tsx?$/.test(new URL(url).pathname)) noteTsconfig(dirname(fileURLToPath(url)));
   // An invalid specifier must fail with the error of Node.
   if (parent?.startsWith('file:')) tryOr(() => noteSignposts(specifier, parent, url !== undefined));
+}
+
+/** A compiler may have read the nearest one before the wrappers were there. Its `paths` decide where imports lead. */
+function noteTsconfig(folder: string): void {
+  const path = join(folder, 'tsconfig.json');
+  if (statusOf(path)) reporter.load(path);
+  else if (dirname(folder) !== folder) noteTsconfig(dirname(folder));
 }
 
 /** Node read these when the process started. If one has changed since, the version of its variables is not known. */
@@ -162,5 +201,10 @@ export const wrapSolver: WorkerPreload['wrapSolver'] = (solve) => (value, contex
   if (!reporter.isActive) return solve(value, context);
   const task = reporter.begin(value);
   context.beforeOutcome = [...(context.beforeOutcome ?? []), () => quietly(() => reporter.end(task))];
-  return reporter.context.run(task, solve, value, context);
+  return reporter.context.run(task, () => {
+    const result = solve(value, context);
+    // The steps of a generator would run outside the context of its task.
+    if (isGeneratorObject(result)) result.next = AsyncLocalStorage.bind(result.next.bind(result));
+    return result;
+  });
 };
