@@ -5,7 +5,15 @@ import fs, { type BigIntStats } from 'node:fs';
 import { tmpdir, userInfo } from 'node:os';
 import { basename, dirname, isAbsolute, join, resolve, sep } from 'node:path';
 import { tryOr } from '../../utils/try-or.js';
-import { type Aspect, type Fingerprint, fingerprintOf, MISSING, OPEN_DATABASE, stampOf, statusOf } from './fingerprint.js';
+import {
+  type Aspect,
+  type Fingerprint,
+  fingerprintOf,
+  MISSING,
+  OPEN_DATABASE,
+  stampOf,
+  statusOf,
+} from './fingerprint.js';
 import type { FileReport, ObserverOptions } from './read-log.js';
 import { stringsOf, tailOf } from './task-strings.js';
 
@@ -70,6 +78,8 @@ export class FileReporter {
     if (!file || (aspect === 'content' && this.modules.has(file.path))) return;
     // What a task has written itself is no input.
     if (file.use === 'write' || file.use === 'append') return;
+    // Native code or a subprocess may have written it for this task, which `reportNamed` decides.
+    if (file.name && aspect === 'content' && !file.use && stateOf(statusOf(file.path)) !== file.before) return;
     file.use = 'read';
     this.reportVersion(file, aspect);
   }
@@ -106,6 +116,11 @@ export class FileReporter {
     // The journal drops what it knows of the file, so a later read has to be reported again.
     this.reported.delete(keyOf(file, 'content'));
     this.report(file, how === 'remove' ? how : 'write');
+    if (how !== 'remove') return;
+    // Of the files in a removed folder, the journal drops only those that no task names.
+    for (const path of this.currentTask()?.files.keys() ?? []) {
+      if (path.startsWith(file.path + sep)) this.write(path);
+    }
   }
 
   /** Native code or a subprocess may use the files that a task names, so these are noted before it runs. */
@@ -164,7 +179,7 @@ export class FileReporter {
   }
 
   /** Returns a file as the running task knows it, or without a name. Undefined if it does not count. */
-  private find(given: string): (FileUse & Pick<NamedFile, 'use'>) | undefined {
+  private find(given: string): (FileUse & Partial<NamedFile>) | undefined {
     const path = this.resolve(given);
     if (!path) return undefined;
     const task = this.currentTask();

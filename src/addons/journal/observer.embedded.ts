@@ -19,7 +19,7 @@ import type { ObserverOptions } from './read-log.js';
 /** The journal puts this before the code. */
 declare const OPTIONS: ObserverOptions;
 
-const { O_APPEND, O_RDWR, O_TRUNC, O_WRONLY } = fs.constants;
+const { O_APPEND, O_EXCL, O_RDWR, O_TRUNC, O_WRONLY } = fs.constants;
 /** What `require` tries for a relative path that leads to no file. */
 const GUESSED_ENDINGS = ['.js', '.json', '.ts', '/index.js'];
 
@@ -74,7 +74,7 @@ function observeTemporaryFolders(): void {
   wrap('mkdtemp mkdtempDisposable', (original, self, args) => {
     const callback = args.at(-1);
     if (typeof callback === 'function') {
-      args[args.length - 1] = (error: unknown, made: unknown) => callback(error, note(made));
+      args[args.length - 1] = (error: unknown, path: unknown) => callback(error, note(path));
     }
     const made = Reflect.apply(original, self, args);
     return made instanceof Promise ? made.then(note) : note(made);
@@ -84,6 +84,8 @@ function observeTemporaryFolders(): void {
 function noteOpen(path: string, flags: unknown): void {
   const has = (letter: string, bits: number): unknown =>
     typeof flags === 'number' ? flags & bits : typeof flags === 'string' && flags.includes(letter);
+  // This call is going to fail, and leaves the file as it is.
+  if (has('x', O_EXCL) && statusOf(path)) return;
   if (has('a', O_APPEND)) reporter.write(path, 'append');
   else if (has('w', O_WRONLY | O_TRUNC)) reporter.write(path);
   else if (has('+', O_RDWR)) reporter.update(path);
@@ -148,8 +150,8 @@ function observeModules(): void {
   // The flags `--require` and `--import` have loaded these already.
   for (const path of Object.keys(createRequire(OPTIONS.journal).cache)) reporter.load(path);
   for (const flag of toFlags(process.execArgv)) {
-    const [, given] = /^--import=([./].*)/s.exec(flag.join('=')) ?? [];
-    if (given) reporter.load(resolve(given));
+    const [, url] = /^--import=(file:.*)/s.exec(flag.join('=')) ?? [];
+    if (url) reporter.load(fileURLToPath(url));
   }
   registerHooks({
     resolve(specifier, context, next) {

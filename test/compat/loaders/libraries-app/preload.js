@@ -1,0 +1,1 @@
+globalThis.defaultWidth = 0;
