@@ -6,7 +6,7 @@ import fs, { type BigIntStats } from 'node:fs';
 import { tryOr } from '../../utils/try-or.js';
 
 // In a worker, these are taken before they are wrapped.
-const { closeSync, existsSync, openSync, readdirSync, readFileSync, readlinkSync, readSync, statSync } = fs;
+const { closeSync, openSync, readdirSync, readFileSync, readlinkSync, readSync, statSync } = fs;
 
 /**
  * What a dependency covers of its path:
@@ -53,7 +53,7 @@ export function fingerprintOf(path: string, aspect: Aspect, known?: Fingerprint)
   if (stamp && stamp === known?.stamp) return known;
   if (status.size > MAX_HASHED_BYTES) return { hash: stampOf(status), stamp };
   // Closing a file drops all locks that this process has on it, and another client could then delete SQLite's log.
-  if (existsSync(`${path}-wal`)) return { hash: OPEN_DATABASE, stamp: '' };
+  if (statusOf(`${path}-wal`)) return { hash: OPEN_DATABASE, stamp: '' };
   const contentHash = tryOr(() => (aspect === 'module' ? hashOfModule(path) : hashOfFile(path)));
   return contentHash ? { hash: contentHash, stamp } : { hash: 'unreadable', stamp: '' };
 }
