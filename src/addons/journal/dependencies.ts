@@ -139,12 +139,14 @@ export class Dependencies {
     const fromWorkingFolder = (): string => FROM_WORKING_FOLDER + relative(this.workingFolder, absolute);
     if (use === 'write' || use === 'remove') {
       if (!name) this.written.add(absolute);
-      for (const path of [fromWorker(), fromWorkingFolder()]) {
+      for (const path of [fromWorker(), fromWorkingFolder(), absolute]) {
         this.table.deleteWritten(path, name);
         if (use === 'remove') this.table.deleteInside(path);
       }
     } else if (use === 'module' || name || !this.written.has(absolute)) {
-      const row = { path: isRelative ? fromWorkingFolder() : fromWorker(), name, kind: use, hash, stamp };
+      // A task that has the full path means the same file in a copy of the project.
+      const movable = isRelative ? fromWorkingFolder : fromWorker;
+      const row = { path: name === absolute ? absolute : movable(), name, kind: use, hash, stamp };
       this.table.add(use === 'rewritten' ? this.judgeRewritten(row) : row);
     }
   }

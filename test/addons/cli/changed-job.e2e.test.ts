@@ -1,4 +1,6 @@
+import { join } from 'node:path';
 import { describe, expect, it } from 'vitest';
+import { ROOT } from '../../support/programs.js';
 import { lines, shell } from './shell.js';
 
 /** An input with these prices, by their ids. */
@@ -17,6 +19,7 @@ const job = {
   'factor.mjs': 'export const factor = 2;',
   first: orders({ a: 1, b: 2, c: 3 }),
 };
+const BIN = join(ROOT, 'dist/node/cli/rearguard.js');
 const FIRST_RESULTS = lines(['a2', 'b4', 'c6']);
 const run = 'rearguard run worker.mjs --size 1';
 const onThreads = `${run} --isolation thread`;
@@ -57,7 +60,7 @@ describe('rearguard run --incremental', () => {
     const { stdout, stderr, read } = await shell(script, { ...job, edited });
     expect({ stdout, out: read('out') }).toEqual({ stdout: '0\n', out: lines(['a3', 'b6', 'c9']) });
     expect(stderr.match(/^.*REARGUARD_.*$/gm)).toEqual([
-      expect.stringMatching(/^(?=.*REARGUARD_JOURNAL_EMPTIED).*the worker's code has changed/),
+      expect.stringMatching(`^(?=.*REARGUARD_JOURNAL_EMPTIED).*the worker has loaded ${file}, which has changed`),
     ]);
   });
 
@@ -67,6 +70,38 @@ describe('rearguard run --incremental', () => {
     const { stdout, stderr, read } = await shell(`${rerun} first; ${rerun} second; echo $?`, files);
     expect({ stdout, out: read('out') }).toEqual({ stdout: '0\n', out: '"y"\n' });
     expect(stderr.match(/REARGUARD_\w+/g)).toEqual(['REARGUARD_JOURNAL_EMPTIED']);
+  });
+
+  it('runs all tasks again under another --job', async () => {
+    const script = ['v1', 'v1', 'v2'].map((name) => `${incremental} first --job ${name}; echo $?`).join('; ');
+    const { stdout, stderr, read } = await shell(script, job);
+    expect([stdout, read('ran'), read('out')]).toEqual(['0\n0\n0\n', 'abcabc', FIRST_RESULTS]);
+    expect(stderr.match(/^.*REARGUARD_.*$/gm)).toEqual([expect.stringMatching(/the job was .*v1.*, and is now .*v2/)]);
+  });
+
+  it('refuses the journal of another --job without --incremental', async () => {
+    const script = ['v1', 'v2'].map((name) => `${onThreads} --journal j --resume first --job ${name}`).join('; ');
+    const { stderr, read } = await shell(script, job);
+    expect([stderr, read('ran')]).toEqual([expect.stringContaining('belongs to another job'), 'abc']);
+  });
+
+  it.each(['thread', 'process'])('runs all tasks again after the edit of an --env-file, in a %s', async (isolation) => {
+    const flags = `--size 1 --isolation ${isolation} --journal j --incremental`;
+    const rerun = `node --env-file=settings '${BIN}' run worker.mjs tasks ${flags}; echo $?`;
+    const { stdout, stderr } = await shell(`${rerun}; ${rerun}; echo TITLE=new > settings; ${rerun}`, {
+      'worker.mjs': 'export default (task) => task + process.env.TITLE;',
+      settings: 'TITLE=old\n',
+      tasks: '"a"\n',
+    });
+    expect(stdout).toBe('"aold"\n0\n0\n"anew"\n0\n');
+    expect(stderr.match(/^.*REARGUARD_.*$/gm)).toEqual([expect.stringContaining('settings, which has changed')]);
+  });
+
+  it('follows a relative path from the working directory', async () => {
+    const rerun = 'rearguard run ../worker.mjs ../tasks --size 1 --isolation thread --journal ../j --incremental';
+    const script = `mkdir x y; echo 1 > x/a; echo 2 > y/a; cd x; ${rerun}; ${rerun}; cd ../y; ${rerun}`;
+    const worker = "import fs from 'node:fs'; export default (file) => Number(fs.readFileSync(file));";
+    expect((await shell(script, { 'worker.mjs': worker, tasks: '"a"\n' })).stdout).toBe('1\n2\n');
   });
 
   it('prints only the new results without --output, and takes a file as its standard input', async () => {

@@ -7,7 +7,8 @@ import { inlineWorker } from 'rearguard/testing';
 import { describe, expect, it, onTestFinished, vi } from 'vitest';
 import { Database } from '../../../src/addons/journal/connection.js';
 import { SCHEMA_VERSION } from '../../../src/addons/journal/schema.js';
-import { JOBS, nameOf, richValue, solve } from '../../fixtures/journals/jobs.mjs';
+import { INCREMENTAL, JOBS, nameOf, richValue, solve } from '../../fixtures/journals/jobs.mjs';
+import { allRunAgain, incrementalProject } from '../../support/incremental-project.js';
 import { copyJournal, folder, sql } from '../../support/journaled.js';
 import { fixture } from '../../support/pools.js';
 
@@ -123,6 +124,30 @@ describe.each(FORMATS)('a journal of format %i', (format) => {
     const bytes = readFileSync(path);
     await expect(run(path, 'ids', { job: 'another' })).rejects.toThrow('belongs to another job');
     expect(readFileSync(path).equals(bytes)).toBe(true);
+  });
+});
+
+describe('an incremental journal', () => {
+  const { files, scheduler, options } = INCREMENTAL;
+
+  it.each(FORMATS.slice(3))('of format %i runs a task only after an edit', async (format) => {
+    const { build, write, path, takeWarnings } = incrementalProject(files);
+    cpSync(join(FIXTURES, `format-${format}`, 'incremental.journal'), path);
+    const rebuild = () => build(scheduler, { journal: options });
+    expect(await rebuild()).toEqual([]);
+    write({ 'pages/b.txt': 'B' });
+    expect(await rebuild()).toEqual(['page B!2']);
+    write({ 'missing.txt': 'a ' });
+    expect(await rebuild()).toEqual(['a page a!2', 'a page B!2']);
+    expect(takeWarnings()).toEqual([allRunAgain('the worker has read missing.txt, which has changed')]);
+  });
+
+  it.each([false, true])('of format 3 runs its tasks once more, and says why, with force: %s', async (force) => {
+    const { build, path, takeWarnings } = incrementalProject(files);
+    cpSync(join(FIXTURES, 'format-3', 'incremental.journal'), path);
+    const rebuild = () => build(scheduler, { journal: { ...options, force } });
+    expect([await rebuild(), await rebuild()]).toEqual([['page a!2', 'page b!2'], []]);
+    expect(takeWarnings()).toEqual([allRunAgain('an earlier run has not recorded which files it read')]);
   });
 });
 

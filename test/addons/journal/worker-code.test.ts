@@ -1,17 +1,15 @@
 // A journal stores a hash of its worker's code. An edit is refused where results are replayed, and empties a journal
 // that is incremental.
-import { appendFileSync, mkdirSync, readFileSync, statSync, writeFileSync } from 'node:fs';
+import { appendFileSync, mkdirSync, readFileSync, writeFileSync } from 'node:fs';
 import { dirname, join } from 'node:path';
 import { pathToFileURL } from 'node:url';
-import { createPool, workerPool } from 'rearguard';
+import { workerPool } from 'rearguard';
 import { type FileJournalOptions, fileJournal } from 'rearguard/journal';
 import { identity } from 'rxjs';
-import { describe, expect, it, onTestFinished } from 'vitest';
+import { describe, expect, it } from 'vitest';
 import { JournalWriter } from '../../../src/addons/journal/storage.js';
 import { folder, saving, sql } from '../../support/journaled.js';
 import { all } from '../../support/pools.js';
-import { solveOn } from '../../support/solve-on.js';
-import { waitUntil } from '../../support/wait-for.js';
 import { warnings } from '../../support/warnings.js';
 
 const REFUSED = {
@@ -182,7 +180,10 @@ describe('an incremental job', () => {
     edit('new');
     expect([await all(build$), await all(build$)]).toEqual([['a new', 'b new'], []]);
     expect(warned).toEqual([
-      [expect.stringContaining('code has changed'), expect.objectContaining({ code: 'REARGUARD_JOURNAL_EMPTIED' })],
+      [
+        expect.stringContaining('w.mjs, which has changed'),
+        expect.objectContaining({ code: 'REARGUARD_JOURNAL_EMPTIED' }),
+      ],
     ]);
   });
 
@@ -195,34 +196,13 @@ describe('an incremental job', () => {
     expect(await run(['a', 'b'])).toEqual(['a new', 'b new']);
   });
 
-  it.each([
-    [{}, ['a new']],
-    [{ force: true }, []],
-  ])('trusts a journal without a hash only with force: %o', async (options, results) => {
+  it.each([{}, { force: true }])('does not trust a journal without a hash: %o', async (options) => {
     warnings();
     const { run, edit, path } = newProject({ incremental: true });
     await run(['a'], { incremental: false });
     removeHash(path);
     edit('new');
-    expect([await run(['a'], options), await run(['a'])]).toEqual([results, []]);
-  });
-
-  it('does not take the results of a lasting pool for those of its edited file', async () => {
-    warnings();
-    const { worker, journal, edit } = newProject({ incremental: true });
-    const pool = createPool(worker, { size: 1 });
-    onTestFinished(() => pool.close());
-    const build = () => all(solveOn(pool, ['a'], { journal: journal() }).pipe(saving()));
-    expect([await build(), await build()]).toEqual([['a old'], []]);
-    // The clock of a file system can be coarse.
-    const launchedBy = Date.now();
-    await waitUntil(() => {
-      edit('new');
-      return statSync(worker).ctimeMs > launchedBy + 1;
-    });
-    expect(await build()).toEqual(['a old']);
-    await pool.recycleWorkers();
-    expect([await build(), await build()]).toEqual([['a new'], []]);
+    expect([await run(['a'], options), await run(['a'])]).toEqual([['a new'], []]);
   });
 
   it.each([undefined, 'thumbnails'])('does not empty the journal of another worker, with job: %o', async (job) => {

@@ -1,0 +1,199 @@
+// Which tasks of an incremental job run again when a file changes that its workers have read.
+import { cpSync, mkdirSync, renameSync, rmSync, symlinkSync } from 'node:fs';
+import { join } from 'node:path';
+import { describe, expect, it } from 'vitest';
+import { allRunAgain, incrementalProject, workerOf } from '../../support/incremental-project.js';
+import { temporaryFolder } from '../../support/programs.js';
+
+const PAGES = ['a.txt', 'b.txt'];
+const SITE = {
+  'worker.mjs': workerOf(
+    "(page) => [read('pages/' + page), read('title.txt'), local, installed].join(' ')",
+    "import local from './local.mjs';\nimport installed from 'installed';",
+  ),
+  'local.mjs': '// A module.\nexport default 1;\n',
+  'node_modules/installed/package.json': '{ "main": "index.js" }',
+  'node_modules/installed/index.js': 'module.exports = 1;',
+  'node_modules/installed/next.js': 'module.exports = 3;',
+  'title.txt': 'old',
+  'pages/a.txt': 'a',
+  'pages/b.txt': 'b',
+};
+
+describe('a file that a task names', () => {
+  it('runs only that task again, whether it has the path or a tail, at any depth', async () => {
+    const { build, write, at, takeWarnings } = incrementalProject({
+      'worker.mjs': workerOf("(task) => read(resolve(at('in/deep'), (task.files?.[0] ?? task).replace(/^deep./, '')))"),
+      ...Object.fromEntries([...'abcde'].map((name) => [`in/deep/${name}`, name])),
+    });
+    const tasks = [at('in/deep/a'), 'deep/b', 'c', { files: ['d'] }, 'e'];
+    await build(tasks);
+    write({ 'in/deep/a': 'A', 'in/deep/b': 'B', 'in/deep/c': 'C', 'in/deep/d': 'D' });
+    expect([await build(tasks), await build(tasks)]).toEqual([['A', 'B', 'C', 'D'], []]);
+    expect(takeWarnings()).toEqual([]);
+  });
+
+  it('runs each task again that names it, in whichever way', async () => {
+    const { build, write, at } = incrementalProject({ 'worker.mjs': workerOf('read'), 'a.txt': 'a', 'b.txt': 'b' });
+    const tasks = ['a.txt', './a.txt', at('a.txt'), 'b.txt'];
+    await build(tasks);
+    write({ 'a.txt': 'A' });
+    expect(await build(tasks)).toEqual(['A', 'A', 'A']);
+  });
+
+  it.each([
+    ['lacks its extension', "(id) => read(id + '.json')", ['a', 'b'], 'a.json'],
+    ['is a part of its last segment', "(end) => read('x' + end)", ['a.json', 'b.json'], 'xa.json'],
+  ])('is not named by a string that %s, so all tasks run again', async (_, solver, tasks, file) => {
+    const files = { 'worker.mjs': workerOf(solver), [file]: 'a', [file.replace('a', 'b')]: 'b' };
+    const { build, write, takeWarnings } = incrementalProject(files);
+    await build(tasks);
+    write({ [file]: 'A' });
+    expect(await build(tasks)).toEqual(['A', 'b']);
+    expect(takeWarnings()).toEqual([allRunAgain(`the worker has read ${file}, which has changed`)]);
+  });
+
+  it('runs all tasks again if it was also read for a task that does not name it', async () => {
+    const { build, write } = incrementalProject({ ...SITE, 'worker.mjs': workerOf("() => read('pages/a.txt')") });
+    await build(PAGES);
+    write({ 'pages/a.txt': 'A' });
+    expect(await build(PAGES)).toEqual(['A', 'A']);
+  });
+
+  it('runs a failed task again once the file is there, and a finished one once it is gone', async () => {
+    const { build, write, at } = incrementalProject(SITE);
+    const failed: unknown[] = [];
+    const run = () => build([...PAGES, 'c.txt'], { deadLetters: ({ task }) => void failed.push(task) });
+    await run();
+    write({ 'pages/c.txt': 'c' });
+    rmSync(at('pages/a.txt'));
+    expect([await run(), await run(), failed]).toEqual([['c old 1 1'], [], ['c.txt', 'a.txt']]);
+  });
+
+  it('replays the other results, in the order of the tasks', async () => {
+    const { build, write } = incrementalProject(SITE);
+    const run = () => build(PAGES, { ordered: true, journal: { replay: 'results' } });
+    await run();
+    write({ 'pages/a.txt': 'A' });
+    expect(await run()).toEqual(['A old 1 1', 'b old 1 1']);
+  });
+});
+
+describe('all tasks run again, and one line names the file,', () => {
+  it('after the edit of a shared file, a module, a package or its manifest', async () => {
+    const { build, write, takeWarnings } = incrementalProject(SITE);
+    await build(PAGES);
+    for (const [use, file, text, result] of [
+      ['read', 'title.txt', 'new', 'new 1 1'],
+      ['loaded', 'local.mjs', 'export default 2;', 'new 2 1'],
+      ['loaded', 'node_modules/installed/index.js', 'module.exports = 2;', 'new 2 2'],
+      ['loaded', 'node_modules/installed/package.json', '{ "main": "next.js" }', 'new 2 3'],
+    ] as const) {
+      write({ [file]: text });
+      expect(await build(PAGES)).toEqual([`a ${result}`, `b ${result}`]);
+      expect(takeWarnings()).toEqual([allRunAgain(`the worker has ${use} ${file}, which has changed`)]);
+    }
+    expect([await build(PAGES), takeWarnings()]).toEqual([[], []]);
+  });
+
+  it('after the edit of a module that one task names and imports', async () => {
+    const { build, write, takeWarnings } = incrementalProject({
+      'worker.mjs': workerOf("async (name) => (await import('./' + name)).default"),
+      'a.mjs': 'export default 1;',
+      'b.mjs': 'export default 2;',
+    });
+    await build(['a.mjs', 'b.mjs']);
+    write({ 'a.mjs': 'export default 3;' });
+    expect(await build(['a.mjs', 'b.mjs'])).toEqual([3, 2]);
+    expect(takeWarnings()).toEqual([allRunAgain('the worker has loaded a.mjs, which has changed')]);
+  });
+
+  it('if the link to a package leads to another version', async () => {
+    const { build, at } = incrementalProject({
+      'worker.mjs': workerOf('() => version', "import version from 'linked';"),
+      ...Object.fromEntries([1, 2].map((version) => [`store/${version}/index.js`, `module.exports = ${version};`])),
+      ...Object.fromEntries([1, 2].map((version) => [`store/${version}/package.json`, '{}'])),
+    });
+    mkdirSync(at('node_modules'));
+    symlinkSync(at('store/1'), at('node_modules/linked'), 'junction');
+    await build(['a']);
+    rmSync(at('node_modules/linked'));
+    symlinkSync(at('store/2'), at('node_modules/linked'), 'junction');
+    expect(await build(['a'])).toEqual([2]);
+  });
+
+  it('if a missing file appears or a listing changes, but not if a file changes that was only listed', async () => {
+    const solver = "() => fs.existsSync(at('draft')) + ' ' + fs.readdirSync(at('pages')).length";
+    const { build, write, takeWarnings } = incrementalProject({ ...SITE, 'worker.mjs': workerOf(solver) });
+    await build([1]);
+    write({ 'pages/a.txt': 'A' });
+    expect(await build([1])).toEqual([]);
+    write({ draft: '' });
+    expect(await build([1])).toEqual(['true 2']);
+    write({ 'pages/c.txt': 'c' });
+    expect(await build([1])).toEqual(['true 3']);
+    expect(takeWarnings()).toEqual(
+      ['draft', 'pages'].map((file) => allRunAgain(`the worker has read ${file}, which has changed`)),
+    );
+  });
+});
+
+describe('content decides, so nothing runs again', () => {
+  it('in a fresh copy, which then follows its own files', async () => {
+    const first = incrementalProject(SITE);
+    await first.build(PAGES);
+    const copy = incrementalProject(SITE);
+    cpSync(first.path, copy.path);
+    first.write({ 'title.txt': 'elsewhere' });
+    expect(await copy.build(PAGES)).toEqual([]);
+    copy.write({ 'pages/b.txt': 'B' });
+    expect(await copy.build(PAGES)).toEqual(['B old 1 1']);
+  });
+
+  it('in a copy, until a file of the original changes whose full path is a task', async () => {
+    const files = { 'worker.mjs': workerOf('read'), 'a.txt': 'a' };
+    const [first, copy] = [incrementalProject(files), incrementalProject(files)];
+    const tasks = [first.at('a.txt')];
+    await first.build(tasks);
+    cpSync(first.path, copy.path);
+    expect(await copy.build(tasks)).toEqual([]);
+    first.write({ 'a.txt': 'A' });
+    expect(await copy.build(tasks)).toEqual(['A']);
+  });
+
+  it('in a project that was moved', async () => {
+    const { build, home } = incrementalProject(SITE, join(temporaryFolder(), 'site'));
+    await build(PAGES);
+    const moved = join(temporaryFolder(), 'moved');
+    renameSync(home, moved);
+    expect(await incrementalProject({}, moved).build(PAGES)).toEqual([]);
+  });
+
+  it('with other line ends in a module, although they count in any other file', async () => {
+    const { build, write } = incrementalProject({ ...SITE, 'pages/a.txt': 'a\n' });
+    await build(PAGES);
+    for (const file of ['worker.mjs', 'local.mjs'] as const) write({ [file]: SITE[file].replaceAll('\n', '\r\n') });
+    write({ 'pages/a.txt': 'a\r\n' });
+    expect(await build(PAGES)).toEqual(['a\r\n old 1 1']);
+  });
+});
+
+describe('force', () => {
+  it('accepts a changed module and a shared file for good, but runs the task of a changed file', async () => {
+    const { build, write, takeWarnings } = incrementalProject(SITE);
+    await build(PAGES);
+    write({ 'title.txt': 'new', 'local.mjs': 'export default 2;', 'pages/b.txt': 'B' });
+    expect(await build(PAGES, { journal: { force: true } })).toEqual(['B new 2 1']);
+    expect([await build(PAGES), takeWarnings()]).toEqual([[], []]);
+    write({ 'title.txt': 'old' });
+    expect(await build(PAGES)).toEqual(['a old 2 1', 'B old 2 1']);
+  });
+
+  it('keeps no result if a run has not recorded its reads', async () => {
+    const { build, takeWarnings } = incrementalProject(SITE);
+    await build(['a.txt']);
+    await build(PAGES, { journal: { incremental: false } });
+    expect(await build(PAGES, { journal: { force: true } })).toEqual(['a old 1 1', 'b old 1 1']);
+    expect(takeWarnings()).toEqual([allRunAgain('an earlier run has not recorded which files it read')]);
+  });
+});
