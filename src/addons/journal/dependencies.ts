@@ -36,6 +36,8 @@ export function observerOf(journal: string): string {
 
 const FROM_WORKING_FOLDER = `.${sep}`;
 
+const topFolderOf = (path: string): string | undefined => path.split(sep)[1];
+
 /** The files that the outcomes of one journal depend on, during one run. */
 export class Dependencies {
   /** Stored paths start from this file, so that they follow a project to another folder. */
@@ -143,21 +145,26 @@ export class Dependencies {
         this.table.deleteWritten(path, name);
         if (use === 'remove') this.table.deleteInside(path);
       }
-    } else if (use === 'module' || name || !this.written.has(absolute)) {
-      // A task that has the full path means the same file in a copy of the project.
-      const movable = isRelative ? fromWorkingFolder : fromWorker;
-      const row = { path: name === absolute ? absolute : movable(), name, kind: use, hash, stamp };
-      this.table.add(use === 'rewritten' ? this.judgeRewritten(row) : row);
+      return;
     }
+    // Others may add files to a folder that a worker has made, so its listing counts.
+    if (use === 'content' && !name && this.written.has(absolute)) return;
+    // A copy of the project means the same file by a task's full path, and by a module far away, such as a global one.
+    const isFixed = name === absolute || (use === 'module' && topFolderOf(absolute) !== topFolderOf(this.worker));
+    const movable = isRelative ? fromWorkingFolder : fromWorker;
+    const row = { path: isFixed ? absolute : movable(), name, kind: use, hash, stamp };
+    if (use === 'rewritten') this.storeRewritten(row);
+    else this.table.add(row);
   }
 
   /**
    * A file that changes while its task runs was edited, or is the task's output. So the task runs once more. If the file
    * changes then too, or if the task once created it, it is an output.
    */
-  private judgeRewritten(row: FileRow): FileRow {
+  private storeRewritten(row: FileRow): void {
     const earlier = this.touched.get(row.path);
-    if (earlier === 'created') return { ...row, kind: 'created', hash: '', stamp: '' };
-    return earlier ? row : { ...row, hash: UNKNOWN, stamp: '' };
+    if (earlier === 'created') this.table.add({ ...row, kind: 'created', hash: '', stamp: '' });
+    else if (earlier) this.table.replace(row);
+    else this.table.add({ ...row, hash: UNKNOWN, stamp: '' });
   }
 }

@@ -58,6 +58,8 @@ export class FileReporter {
   private readonly localNames = new Set(tryOr(() => readdirSync('.')));
   /** Nothing in these counts. tsx keeps compiled modules, whose sources count, in its cache. */
   private readonly scratchFolders = new Set(['tsx', 'tsx-cache'].map((name) => join(tmpdir(), `${name}-${USER}`)));
+  /** The reads since the last outcome. An edit may have come between the fingerprint and the read itself. */
+  private readonly unconfirmed = new Map<string, [FileUse, Aspect]>();
   private unsent = '';
   /** Opened at the first outcome. Until the pool sends tasks, the file may be that of another run. */
   private log: number | undefined;
@@ -69,19 +71,21 @@ export class FileReporter {
   /** Reports a file that a module's import depends on. It concerns all tasks. */
   load(path: string, aspect: 'module' | 'link' = 'module'): void {
     if (aspect === 'module') this.modules.add(path);
-    this.reportVersion({ path, isRelative: false, name: '' }, aspect);
+    this.reportRead({ path, isRelative: false, name: '' }, aspect);
   }
 
   read(given: string, aspect: Aspect = 'content'): void {
     const file = this.find(given);
     // `require` reads a module through `node:fs`.
     if (!file || (aspect === 'content' && this.modules.has(file.path))) return;
-    // What a task has written itself is no input.
-    if (file.use === 'write' || file.use === 'append') return;
-    // Native code or a subprocess may have written it for this task, which `reportNamed` decides.
-    if (file.name && aspect === 'content' && !file.use && stateOf(statusOf(file.path)) !== file.before) return;
+    if (aspect === 'content') {
+      // What a task has written itself is no input.
+      if (file.use === 'write' || file.use === 'append') return;
+      // Native code or a subprocess may have rewritten it for this task, which `reportNamed` decides.
+      if (file.before && !file.use && stateOf(statusOf(file.path)) !== file.before) return;
+    }
     file.use = 'read';
-    this.reportVersion(file, aspect);
+    this.reportRead(file, aspect);
   }
 
   /** A look at the status of a named file leaves open whether it is an input or an output. The task's end shows that. */
@@ -115,6 +119,7 @@ export class FileReporter {
     file.use = how === 'append' ? how : 'write';
     // The journal drops what it knows of the file, so a later read has to be reported again.
     this.reported.delete(keyOf(file, 'content'));
+    this.unconfirmed.delete(keyOf(file, 'content'));
     this.report(file, how === 'remove' ? how : 'write');
     if (how !== 'remove') return;
     // Of the files in a removed folder, the journal drops only those that no task names.
@@ -143,6 +148,8 @@ export class FileReporter {
   end(task: ObservedTask): void {
     if (!this.running.delete(task)) return;
     for (const file of task.files.values()) this.reportNamed(file);
+    for (const [file, aspect] of this.unconfirmed.values()) this.reportVersion(file, aspect);
+    this.unconfirmed.clear();
     try {
       this.flush();
     } catch (error) {
@@ -166,6 +173,11 @@ export class FileReporter {
     else if (!before) this.report(file, 'created');
     else if (DATABASE.test(path)) this.report(file, 'write');
     else this.reportVersion(file, 'content', 'rewritten');
+  }
+
+  private reportRead(file: FileUse, aspect: Aspect): void {
+    this.reportVersion(file, aspect);
+    this.unconfirmed.set(keyOf(file, aspect), [file, aspect]);
   }
 
   /** Reports a version once. Each read checks it again, because an edit during the run could be undone afterwards. */

@@ -39,6 +39,12 @@ export class FileTable {
     this.database.run('REPLACE INTO files VALUES (?, ?, ?, ?, ?, ?)', ...columns, checksumOf(columns));
   }
 
+  /** Keeps only this version of the file. */
+  replace(row: FileRow): void {
+    this.database.run('DELETE FROM files WHERE (path, name, kind) = (?, ?, ?)', row.path, row.name, row.kind);
+    this.add(row);
+  }
+
   delete(row: FileRow): void {
     this.database.run(`DELETE FROM files WHERE ${KEY} = (?, ?, ?, ?)`, ...keyOf(row));
   }

@@ -88,7 +88,7 @@ export interface ChildRow {
 
 /** One version of a file that the workers of an incremental run have used. */
 export interface FileRow extends Fingerprint {
-  /** Absolute if `name` is. Else relative to the working directory if it begins with `./`, or to the worker's file. */
+  /** Absolute, or relative to the working directory if it begins with `./`, or else to the worker's file. */
   readonly path: string;
   /** The string by which a task has named the file. If it is empty, all tasks depend on the file. */
   readonly name: string;

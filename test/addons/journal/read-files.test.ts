@@ -1,5 +1,5 @@
 // Which tasks of an incremental job run again when a file changes that its workers have read.
-import { cpSync, mkdirSync, renameSync, rmSync, symlinkSync } from 'node:fs';
+import { cpSync, mkdirSync, mkdtempDisposableSync, renameSync, rmSync, symlinkSync } from 'node:fs';
 import { join } from 'node:path';
 import { describe, expect, it } from 'vitest';
 import { allRunAgain, incrementalProject, workerOf } from '../../support/incremental-project.js';
@@ -169,12 +169,68 @@ describe('content decides, so nothing runs again', () => {
     expect(await incrementalProject({}, moved).build(PAGES)).toEqual([]);
   });
 
+  // Only Linux has a writable folder that is sure to lie far from the repository.
+  it.runIf(process.platform === 'linux')('in a project that was moved to another depth', async () => {
+    using top = mkdtempDisposableSync('/dev/shm/rearguard-');
+    const [home, moved] = [join(top.path, 'site'), join(top.path, 'old/site')];
+    await incrementalProject(SITE, home).build(PAGES);
+    mkdirSync(join(top.path, 'old'));
+    renameSync(home, moved);
+    const { build, write } = incrementalProject({}, moved);
+    expect(await build(PAGES)).toEqual([]);
+    write({ 'pages/a.txt': 'A' });
+    expect(await build(PAGES)).toEqual(['A old 1 1']);
+  });
+
   it('with other line ends in a module, although they count in any other file', async () => {
     const { build, write } = incrementalProject({ ...SITE, 'pages/a.txt': 'a\n' });
     await build(PAGES);
     for (const file of ['worker.mjs', 'local.mjs'] as const) write({ [file]: SITE[file].replaceAll('\n', '\r\n') });
     write({ 'pages/a.txt': 'a\r\n' });
     expect(await build(PAGES)).toEqual(['a\r\n old 1 1']);
+  });
+});
+
+describe('a file that the job touches itself', () => {
+  it('counts if it is in a folder that the worker has made, and lists', async () => {
+    const solver = "() => (fs.mkdirSync(at('inbox'), { recursive: true }), fs.readdirSync(at('inbox')).join())";
+    const { build, write } = incrementalProject({ 'worker.mjs': workerOf(solver) });
+    expect([await build([1]), await build([1])]).toEqual([[''], []]);
+    write({ 'inbox/new': '' });
+    expect(await build([1])).toEqual(['new']);
+  });
+
+  it('counts if it has arrived while its task waited for it', async () => {
+    const solver = `(file) => {
+      if (!fs.existsSync(file)) process.getBuiltinModule('child_process').execSync('echo a>' + JSON.stringify(file));
+      return read(file).trim();
+    }`;
+    const { build, write, at } = incrementalProject({ 'worker.mjs': workerOf(solver) });
+    const tasks = [at('late.txt')];
+    expect([await build(tasks), await build(tasks)]).toEqual([['a'], []]);
+    write({ 'late.txt': 'b' });
+    expect(await build(tasks)).toEqual(['b']);
+  });
+
+  it('runs its tasks only once more, if their subprocesses all append to it', async () => {
+    const solver = `([n, log]) => (process.getBuiltinModule('child_process').execSync('echo a>>' + JSON.stringify(log)), n)`;
+    const { build, at } = incrementalProject({ 'worker.mjs': workerOf(solver), 'a.log': '' });
+    const night = () => build([1, 2].map((n) => [n, at('a.log')]));
+    expect([await night(), await night(), await night()]).toEqual([[1, 2], [1, 2], []]);
+  });
+
+  it('counts in each version, if it is edited just as the worker reads it', async () => {
+    // Node asks for the encoding after the journal has looked at the file, and before it reads.
+    const solver = `() => fs.readFileSync(at('table'), {
+      get encoding() {
+        if (fs.existsSync(at('edit'))) process.getBuiltinModule('child_process').execSync('echo b>' + JSON.stringify(at('table')));
+        return 'utf8';
+      },
+    }).trim()`;
+    const { build, write } = incrementalProject({ 'worker.mjs': workerOf(solver), table: 'a', edit: '' });
+    expect(await build([1])).toEqual(['b']);
+    write({ table: 'a' });
+    expect(await build([1])).toHaveLength(1);
   });
 });
 
