@@ -7,13 +7,14 @@ import type solver from './rebuild.worker.ts';
 
 const worker: WorkerOf<typeof solver> = new URL('./rebuild.worker.ts', import.meta.url);
 const names = new Set((await readdir('input')).filter((name) => name.endsWith('.json')));
+const paths = [...names].map((name) => join('input', name));
 await mkdir('output', { recursive: true });
 
 const journal = fileJournal('output/rebuild.journal', {
-  id: (name: string) => name,
+  id: (path: string) => path,
   incremental: true,
 });
-const saved$ = workerPool({ scheduler: names, worker, journal }).pipe(
+const saved$ = workerPool({ scheduler: paths, worker, journal }).pipe(
   saveWith(({ name, bytes }) => writeFile(join('output', `${name}.gz`), bytes)),
   count(),
 );

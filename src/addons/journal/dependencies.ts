@@ -53,6 +53,8 @@ export class Dependencies {
   private readonly touched = new Map<string, 'created' | 'rewritten'>();
   /** The files that workers have written in this run, for tasks that do not name them. */
   private readonly written = new Set<string>();
+  /** Whether a task of an earlier run names a file. */
+  private hasNamedFiles = false;
 
   constructor(worker: string, journal: string, table: FileTable) {
     this.worker = worker;
@@ -70,6 +72,7 @@ export class Dependencies {
   *check(force: boolean, reason?: string): Generator<undefined, string | undefined> {
     for (const row of this.table.rows()) {
       if (row.kind === 'created' || row.kind === 'rewritten') this.touched.set(row.path, row.kind);
+      this.hasNamedFiles ||= row.name !== '';
       reason ??= this.checkRow(row, force);
       yield;
     }
@@ -86,6 +89,19 @@ export class Dependencies {
 
   namesChangedFile(task: unknown): boolean {
     return stringsOf(task).some((text) => this.changedNames.has(text) || this.changedNames.has(tailOf(text)));
+  }
+
+  /**
+   * Whether a file that a task names has changed after `check`, as when the scheduler or an earlier pool has written it.
+   * Its old row stays, because other tasks may have been skipped with it.
+   */
+  hasChangedSinceCheck(task: unknown): boolean {
+    if (!this.hasNamedFiles) return false;
+    const rows = stringsOf(task).flatMap((text) => (text ? this.table.named(text) : []));
+    return rows.some((row) => {
+      const { kind } = row;
+      return kind !== 'created' && kind !== 'rewritten' && fingerprintOf(this.pathOf(row), kind, row).hash !== row.hash;
+    });
   }
 
   get hasOutdatedRows(): boolean {
@@ -113,10 +129,14 @@ export class Dependencies {
     this.log.close();
   }
 
+  private pathOf({ path }: FileRow): string {
+    return resolve(path.startsWith(FROM_WORKING_FOLDER) ? this.workingFolder : this.worker, path);
+  }
+
   /** Notes what has to be done about one row. Returns why all tasks have to run again, if they do. */
   private checkRow(row: FileRow, force: boolean): string | undefined {
     const { kind, name } = row;
-    const path = resolve(row.path.startsWith(FROM_WORKING_FOLDER) ? this.workingFolder : this.worker, row.path);
+    const path = this.pathOf(row);
     if (kind === 'created') {
       if (!statusOf(path)) this.outdated.push([row]);
       return undefined;

@@ -4,6 +4,7 @@ import { AsyncLocalStorage } from 'node:async_hooks';
 import fs, { type BigIntStats } from 'node:fs';
 import { tmpdir, userInfo } from 'node:os';
 import { basename, dirname, isAbsolute, join, resolve, sep } from 'node:path';
+import { fileURLToPath } from 'node:url';
 import { tryOr } from '../../utils/try-or.js';
 import {
   type Aspect,
@@ -116,7 +117,8 @@ export class FileReporter {
   write(given: string, how: 'write' | 'append' | 'remove' = 'write'): void {
     const file = this.find(given);
     if (!file) return;
-    file.use = how === 'append' ? how : 'write';
+    // To append to a file that the task has read is to replace an input.
+    file.use = how === 'append' && file.use !== 'read' && file.use !== 'write' ? how : 'write';
     // The journal drops what it knows of the file, so a later read has to be reported again.
     this.reported.delete(keyOf(file, 'content'));
     this.unconfirmed.delete(keyOf(file, 'content'));
@@ -134,11 +136,12 @@ export class FileReporter {
     for (const name of task.strings) {
       const hasFolder = HAS_SEPARATOR.test(name);
       if (!hasFolder && !HAS_EXTENSION.test(name) && !this.localNames.has(name)) continue;
-      const status = statusOf(name);
+      const given = name.startsWith('file:') ? tryOr(() => fileURLToPath(name), name) : name;
+      const status = statusOf(given);
       // Most strings that lead to no file are no paths, such as addresses and dates.
-      const isPath = status ? status.isFile() : hasFolder && statusOf(dirname(name)) !== undefined;
-      const path = isPath && this.resolve(name);
-      if (path) task.files.set(path, { path, isRelative: !isAbsolute(name), name, before: stateOf(status) });
+      const isPath = status ? status.isFile() : hasFolder && statusOf(dirname(given)) !== undefined;
+      const path = isPath && this.resolve(given);
+      if (path) task.files.set(path, { path, isRelative: !isAbsolute(given), name, before: stateOf(status) });
     }
     this.running.add(task);
     return task;
@@ -154,7 +157,8 @@ export class FileReporter {
       this.flush();
     } catch (error) {
       // A result must not be stored without its files, and the solver could catch an error.
-      writeSync(2, `The worker cannot tell the journal which files it has read: ${(error as Error).message}\n`);
+      const { message } = error as Error;
+      writeSync(2, `An incremental journal needs its workers to write to ${this.options.log}: ${message}\n`);
       process.exit(1);
     }
   }

@@ -5,11 +5,11 @@ import type { Database, SqlValue } from './connection.js';
 import { checksumOf, type FileRow } from './schema.js';
 
 const PAGE_ROWS = 256;
-const KEY = '(path, name, kind, hash)';
+const KEY = '(name, path, kind, hash)';
 /** A module counts even if a worker has written it, and so does a file that only other tasks name. */
 const IS_WRITTEN = "kind != 'module' AND name IN ('', ?)";
 
-const keyOf = ({ path, name, kind, hash }: FileRow): SqlValue[] => [path, name, kind, hash];
+const keyOf = ({ path, name, kind, hash }: FileRow): SqlValue[] => [name, path, kind, hash];
 
 export class FileTable {
   private readonly database: Database;
@@ -23,7 +23,7 @@ export class FileTable {
 
   /** Yields the verified rows. It reads in pages, so that no statement stays open while the caller pauses. */
   *rows(): Generator<FileRow, undefined> {
-    const sql = `SELECT * FROM files WHERE ${KEY} > (?, ?, ?, ?) ORDER BY path, name, kind, hash LIMIT ${PAGE_ROWS}`;
+    const sql = `SELECT * FROM files WHERE ${KEY} > (?, ?, ?, ?) ORDER BY name, path, kind, hash LIMIT ${PAGE_ROWS}`;
     for (let after: SqlValue[] = ['', '', '', '']; ;) {
       const page = [...this.database.iterate<FileRow>(sql, ...after)];
       if (page.length === 0) return;
@@ -33,9 +33,14 @@ export class FileTable {
     }
   }
 
+  /** Returns the rows of the files that a task names by this string. */
+  named(name: string): FileRow[] {
+    return [...this.database.iterate<FileRow>('SELECT * FROM files WHERE name = ?', name)];
+  }
+
   /** Another version of the same file stays, so that the next run finds at least one of them changed. */
   add(row: FileRow): void {
-    const columns = [...keyOf(row), row.stamp];
+    const columns = [row.path, row.name, row.kind, row.hash, row.stamp];
     this.database.run('REPLACE INTO files VALUES (?, ?, ?, ?, ?, ?)', ...columns, checksumOf(columns));
   }
 

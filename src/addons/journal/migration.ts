@@ -16,7 +16,7 @@ PRAGMA user_version = 3;`,
   hash TEXT NOT NULL,
   stamp TEXT NOT NULL,
   checksum INTEGER NOT NULL,
-  PRIMARY KEY (path, name, kind, hash)
+  PRIMARY KEY (name, path, kind, hash)
 ) WITHOUT ROWID;
 PRAGMA user_version = 4;`,
 ];

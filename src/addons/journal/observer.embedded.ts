@@ -23,18 +23,25 @@ const { O_APPEND, O_EXCL, O_RDWR, O_TRUNC, O_WRONLY } = fs.constants;
 /** What `require` tries for a relative path that leads to no file. */
 const GUESSED_ENDINGS = ['.js', '.json', '.ts', '/index.js'];
 
-const reporter = new FileReporter(OPTIONS);
-/** Keeps the reporter's own calls from counting. */
-let isReporting = false;
+const OBSERVERS = Symbol.for('rearguard.observers');
+/** A worker has an observer for each incremental job of its pool. The calls of none of them may count. */
+const observers: { isReporting: boolean } = Reflect.get(globalThis, OBSERVERS) ?? { isReporting: false };
+Reflect.defineProperty(globalThis, OBSERVERS, { value: observers });
+
+function unobserved<V>(work: () => V): V {
+  const { isReporting } = observers;
+  observers.isReporting = true;
+  try {
+    return work();
+  } finally {
+    observers.isReporting = isReporting;
+  }
+}
+
+const reporter = unobserved(() => new FileReporter(OPTIONS));
 
 function quietly(report: () => void): void {
-  if (isReporting || !reporter.isActive) return;
-  isReporting = true;
-  try {
-    report();
-  } finally {
-    isReporting = false;
-  }
+  if (!observers.isReporting && reporter.isActive) unobserved(report);
 }
 
 /** Anything else is a descriptor, whose file was reported when it was opened, or a mistake that Node will report. */
@@ -195,13 +202,13 @@ function noteEnvFiles(): void {
   }
 }
 
-noteEnvFiles();
-observeModules();
+unobserved(noteEnvFiles);
+unobserved(observeModules);
 observeFileSystem();
 
 export const wrapSolver: WorkerPreload['wrapSolver'] = (solve) => (value, context) => {
   if (!reporter.isActive) return solve(value, context);
-  const task = reporter.begin(value);
+  const task = unobserved(() => reporter.begin(value));
   context.beforeOutcome = [...(context.beforeOutcome ?? []), () => quietly(() => reporter.end(task))];
   return reporter.context.run(task, () => {
     const result = solve(value, context);

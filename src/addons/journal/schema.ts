@@ -42,7 +42,7 @@ CREATE TABLE files (
   hash TEXT NOT NULL,
   stamp TEXT NOT NULL,
   checksum INTEGER NOT NULL,
-  PRIMARY KEY (path, name, kind, hash)
+  PRIMARY KEY (name, path, kind, hash)
 ) WITHOUT ROWID;
 CREATE TABLE meta (key TEXT PRIMARY KEY, value TEXT NOT NULL, checksum INTEGER NOT NULL);`;
 

@@ -48,6 +48,17 @@ it('runs a job on workers that have the current code and data, and sees what the
   expect([pool.status.workers.length, await built]).toEqual([1, ['a']]);
 });
 
+it('keeps the reads of two jobs apart that run at once', async () => {
+  const { build, write, at } = await newPool({ size: 1 });
+  const both = () => Promise.all([build([at('a.txt'), at('b.txt')]), build([at('b.txt')], 'second.journal')]);
+  expect([await both(), await both()]).toEqual([
+    [['a old', 'b old'], ['b old']],
+    [[], []],
+  ]);
+  write({ 'b.txt': 'B' });
+  expect(await both()).toEqual([['B old'], ['B old']]);
+});
+
 describe('the other work of the pool', () => {
   it.each([
     { size: 2, concurrencyPerWorker: 1 },

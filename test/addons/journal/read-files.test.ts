@@ -1,6 +1,7 @@
 // Which tasks of an incremental job run again when a file changes that its workers have read.
 import { cpSync, mkdirSync, mkdtempDisposableSync, renameSync, rmSync, symlinkSync } from 'node:fs';
 import { join } from 'node:path';
+import { pathToFileURL } from 'node:url';
 import { describe, expect, it } from 'vitest';
 import { allRunAgain, incrementalProject, workerOf } from '../../support/incremental-project.js';
 import { temporaryFolder } from '../../support/programs.js';
@@ -31,6 +32,16 @@ describe('a file that a task names', () => {
     write({ 'in/deep/a': 'A', 'in/deep/b': 'B', 'in/deep/c': 'C', 'in/deep/d': 'D' });
     expect([await build(tasks), await build(tasks)]).toEqual([['A', 'B', 'C', 'D'], []]);
     expect(takeWarnings()).toEqual([]);
+  });
+
+  it('counts if a subprocess reads it, and the task has its URL', async () => {
+    const solver =
+      "(url) => process.getBuiltinModule('child_process').execFileSync('cat', [new URL(url).pathname]) + ''";
+    const { build, write, at } = incrementalProject({ 'worker.mjs': workerOf(solver), a: 'a' });
+    const tasks = [pathToFileURL(at('a')).href];
+    await build(tasks);
+    write({ a: 'A' });
+    expect([await build(tasks), await build(tasks)]).toEqual([['A'], []]);
   });
 
   it('runs each task again that names it, in whichever way', async () => {
@@ -192,6 +203,24 @@ describe('content decides, so nothing runs again', () => {
 });
 
 describe('a file that the job touches itself', () => {
+  it('counts as it is when its task comes, as after a download', async () => {
+    const { build, write } = incrementalProject({ 'worker.mjs': workerOf('read'), other: 'same' });
+    const night = (text: string) =>
+      build(function* () {
+        write({ download: text });
+        yield* ['download', 'other'];
+      });
+    expect([await night('mon'), await night('tue'), await night('wed')]).toEqual([['mon', 'same'], ['tue'], ['wed']]);
+  });
+
+  it('counts if its task reads it, and then appends to it', async () => {
+    const solver = "(name) => [read(name), fs.appendFileSync(at(name), '!')][0]";
+    const { build, write } = incrementalProject({ 'worker.mjs': workerOf(solver), a: 'a' });
+    expect([await build(['a']), await build(['a'])]).toEqual([['a'], []]);
+    write({ a: 'b' });
+    expect(await build(['a'])).toEqual(['b']);
+  });
+
   it('counts if it is in a folder that the worker has made, and lists', async () => {
     const solver = "() => (fs.mkdirSync(at('inbox'), { recursive: true }), fs.readdirSync(at('inbox')).join())";
     const { build, write } = incrementalProject({ 'worker.mjs': workerOf(solver) });
