@@ -30,7 +30,7 @@ export const OPEN_DATABASE = 'open database';
 
 /** Hashing a larger file could time a task out, so its stamp stands for its content. */
 const MAX_HASHED_BYTES = 256 * 2 ** 20;
-/** The clock of a file system can be this coarse, so a newer file could change again and keep its stamp. */
+/** FAT, the coarsest file system, stores times in these steps. A newer file could change again and keep its stamp. */
 const TICK_MS = 2000;
 
 export const statusOf = (path: string): BigIntStats | undefined =>
