@@ -8,6 +8,7 @@ import { followLinks } from '../journal/paths.js';
 import { previousLettersPath } from './files.js';
 import { UsageError } from './flags.js';
 import { STDIN } from './input-lines.js';
+import { partialPath } from './replaced-file.js';
 import type { RunArguments } from './run-arguments.js';
 
 /** A file that a run uses, and its name in error messages. */
@@ -51,6 +52,8 @@ export function checkDistinct(args: RunArguments): void {
   for (const [option, file] of Object.entries({ journal: journal?.file, output, dead, report })) {
     if (file !== undefined) uses.push({ name: `--${option} ${file}`, file, kind: 'option' });
   }
+  const partial = output !== undefined && tryOr(() => partialPath(output));
+  if (partial) uses.push({ name: `the partial file of --output ${output}`, file: partial, kind: 'option' });
   const previous = previousLettersPath(args);
   if (previous) uses.push({ name: `the backup of --dead ${dead}`, file: previous, kind: 'option' });
   // A journal has side files: two of SQLite, its lock, and the write-ahead logs of `AppendedFile`.

@@ -1,4 +1,4 @@
-// Writes a file so that a later run can continue it, even if this one is killed. files.ts chooses between the two ways.
+// Writes a file so that a later run can continue it, even if this one is killed.
 
 import { Buffer } from 'node:buffer';
 import {
@@ -6,9 +6,9 @@ import {
   fstatSync,
   ftruncateSync,
   openSync,
+  readlinkSync,
   readSync,
   rmSync,
-  statSync,
   truncateSync,
   writeSync,
 } from 'node:fs';
@@ -20,9 +20,9 @@ import { LINE_FEED } from './input-lines.js';
  * journal's lock.
  */
 export interface IncrementalFile {
-  /** @throws Error: the chunk cannot be written. No part of it stays in the file. */
+  /** @throws Error: the chunk cannot be written. No part of it reaches the file. */
   write(chunk: string | Uint8Array): void;
-  /** Called when the run has completed. */
+  /** Called when the run has written everything. */
   finish?(): void;
   close(): void;
 }
@@ -47,30 +47,23 @@ const WAL_HEADER_BYTES = 16;
 export class AppendedFile implements IncrementalFile {
   private readonly fd: number;
   private readonly wal: WriteAheadLog | undefined;
+  private readonly path: string | undefined;
   private walFd: number | undefined;
 
-  /** @param fd - is not closed by this class */
-  constructor(fd: number, wal?: WriteAheadLog) {
+  /**
+   * @param fd - is not closed by this class
+   * @param path - names the file in errors, unless it is standard output
+   */
+  constructor(fd: number, wal?: WriteAheadLog, path?: string) {
     this.fd = fd;
     this.wal = wal;
+    this.path = path;
   }
 
   write(chunk: string | Uint8Array): void {
     const bytes = toBytes(chunk);
-    // With a journal, the first write repairs what a killed run has left, and opens the write-ahead log. The repair
-    // comes first, because it reads the old log, which opening with 'w' empties.
-    if (this.wal && this.walFd === undefined) {
-      this.repair(this.wal);
-      this.walFd = openSync(this.wal.path, 'w', 0o600);
-    }
-    const { size } = fstatSync(this.fd);
-    // If there is a log, record the chunk in it, and then the header: the offset of the chunk in the file, and its
-    // length.
-    if (this.walFd !== undefined) {
-      writeAll(this.walFd, bytes, WAL_HEADER_BYTES);
-      writeAll(this.walFd, new Uint8Array(Float64Array.of(size, bytes.length).buffer), 0);
-    }
-    append(this.fd, bytes, size);
+    if (this.wal) this.log(bytes, this.wal);
+    this.append(bytes);
   }
 
   close(): void {
@@ -78,6 +71,19 @@ export class AppendedFile implements IncrementalFile {
     if (!this.wal || this.walFd === undefined) return;
     closeSync(this.walFd);
     rmSync(this.wal.path, { force: true });
+  }
+
+  /** Records a chunk in the write-ahead log, and then the header: the offset of the chunk in the file, and its length. */
+  private log(bytes: Uint8Array, wal: WriteAheadLog): void {
+    // The repair comes first, because it reads the old log, which opening with 'w' empties.
+    if (this.walFd === undefined) this.repair(wal);
+    try {
+      this.walFd ??= openSync(wal.path, 'w', 0o600);
+      writeAll(this.walFd, bytes, WAL_HEADER_BYTES);
+      writeAll(this.walFd, new Uint8Array(Float64Array.of(fstatSync(this.fd).size, bytes.length).buffer), 0);
+    } catch (error) {
+      throw writeError(wal.path, error);
+    }
   }
 
   /**
@@ -103,103 +109,34 @@ export class AppendedFile implements IncrementalFile {
     }
     // Terminate another writer's incomplete line, so that it does not merge with the first line of this run.
     // If the last byte cannot be read, the line is assumed to be complete.
-    if (size > 0 && (readOutput(size - 1, 1)?.[0] ?? LINE_FEED) !== LINE_FEED) append(this.fd, toBytes('\n'), size);
-  }
-}
-
-/**
- * A file that holds exactly the output of this run, starting with the results replayed from earlier runs. Existing
- * content is compared with the output, and is rewritten only from the first difference.
- */
-export class ReplayedFile implements IncrementalFile {
-  private readonly path: string;
-  private readonly fd: number;
-  private readonly warn: (message: string) => void;
-  /** Number of bytes verified or written so far. */
-  private offset = 0;
-  private isComparing = true;
-
-  /**
-   * @param warn - called with a message when existing content is replaced
-   * @param mode - applies if the file is new
-   * @throws Error: it cannot be opened, or is not a regular file
-   */
-  constructor(path: string, warn: (message: string) => void, mode?: number) {
-    if (statSync(path, { throwIfNoEntry: false })?.isFile() === false) throw new Error('it is not a regular file');
-    this.path = path;
-    this.fd = openSync(path, 'a+', mode);
-    this.warn = warn;
+    if (size > 0 && (readOutput(size - 1, 1)?.[0] ?? LINE_FEED) !== LINE_FEED) this.append(toBytes('\n'));
   }
 
-  write(chunk: string | Uint8Array): void {
-    const bytes = toBytes(chunk);
-    // The number of bytes at the start of the chunk that the file already has. Only the rest is appended.
-    let matched = 0;
-    if (this.isComparing) {
-      const old = readAt(this.fd, this.offset, bytes.length);
-      if (old.equals(bytes.subarray(0, old.length))) {
-        // All existing bytes agree. They are fewer than those of the chunk if the file ends here.
-        matched = old.length;
-      } else {
-        // There is a difference within `old`, so this loop ends there.
-        while (old[matched] === bytes[matched]) matched++;
-      }
-      this.offset += matched;
-      // The old content differs or has ended, so everything from here on has to be written.
-      if (matched < bytes.length) this.stopComparing();
+  /** A partial write is rolled back. */
+  private append(bytes: Uint8Array): void {
+    const { fd } = this;
+    const { size } = fstatSync(fd);
+    let written = 0;
+    try {
+      while (written < bytes.length) written += writeSync(fd, bytes, written);
+    } catch (error) {
+      // Undo the partial write only if the file has grown by exactly those bytes. Otherwise another process has also
+      // written, and truncating would destroy its data.
+      if (written > 0 && fstatSync(fd).size === size + written) ftruncateSync(fd, size);
+      // Only Linux reveals to which file the shell has redirected the output.
+      throw writeError(this.path ?? tryOr(() => readlinkSync(`/proc/self/fd/${fd}`)) ?? 'standard output', error);
     }
-    append(this.fd, bytes.subarray(matched), this.offset);
-    this.offset += bytes.length - matched;
-  }
-
-  /**
-   * Cuts off old content that this run has not produced, and checks that the file is still in place.
-   *
-   * @throws Error: another process modified the file during the run
-   */
-  finish(): void {
-    // All output has matched, but the old content may go on beyond it.
-    if (this.isComparing) this.stopComparing();
-    const atPath = statSync(this.path, { throwIfNoEntry: false });
-    // The path must still lead to the open file, and that must end where the output does.
-    if (atPath?.ino === fstatSync(this.fd).ino && atPath.size === this.offset) return;
-    throw new Error(`${this.path} was changed during the run: use --resume to rewrite it from the journal`);
-  }
-
-  close(): void {
-    closeSync(this.fd);
-  }
-
-  /** Switches from comparing to appending. Any old content beyond the verified bytes is cut off, with a warning. */
-  private stopComparing(): void {
-    this.isComparing = false;
-    if (fstatSync(this.fd).size <= this.offset) return;
-    truncate(this.fd, this.path, this.offset);
-    this.warn(
-      `Everything after byte ${this.offset} of ${this.path} was removed, because it differed from the results in ` +
-        'the journal. The file is being rewritten from there, so any edits to that part are lost. Make your edits in ' +
-        'a copy.',
-    );
   }
 }
+
+/** Node's error for a failed write, as on a full disk, does not name the file. */
+export const writeError = (name: string, cause: unknown): Error =>
+  new Error(`cannot write ${name}: ${(cause as Error).message}`, { cause });
 
 /** Shortens a file that is open for appending. Windows refuses to do that through such a descriptor. */
 export function truncate(fd: number, path: string, size: number): void {
   if (process.platform === 'win32') truncateSync(path, size);
   else ftruncateSync(fd, size);
-}
-
-/** Appends to a file of the given size. A partial write is rolled back. */
-function append(fd: number, bytes: Uint8Array, size: number): void {
-  let written = 0;
-  try {
-    while (written < bytes.length) written += writeSync(fd, bytes, written);
-  } catch (error) {
-    // Undo the partial write only if the file has grown by exactly those bytes. Otherwise another process has also
-    // written, and truncating would destroy its data.
-    if (written > 0 && fstatSync(fd).size === size + written) ftruncateSync(fd, size);
-    throw error;
-  }
 }
 
 const toBytes = (chunk: string | Uint8Array): Uint8Array => (typeof chunk === 'string' ? Buffer.from(chunk) : chunk);
@@ -209,15 +146,11 @@ function writeAll(fd: number, bytes: Uint8Array, offset: number): void {
 }
 
 /** Returns fewer bytes at the end of the file. */
-function readAt(fd: number, offset: number, length: number): Buffer {
-  const bytes = Buffer.allocUnsafe(length);
-  return bytes.subarray(0, readSync(fd, bytes, 0, length, offset));
-}
-
 function readIfPossible(path: string, offset: number, length: number): Buffer | undefined {
   const fd = tryOr(() => openSync(path, 'r'));
   if (fd === undefined) return undefined;
-  const bytes = tryOr(() => readAt(fd, offset, length));
+  const bytes = Buffer.allocUnsafe(length);
+  const read = tryOr(() => bytes.subarray(0, readSync(fd, bytes, 0, length, offset)));
   closeSync(fd);
-  return bytes;
+  return read;
 }

@@ -1,7 +1,8 @@
 // Without `--output`, a resumed run appends to the file of `--dead`. So that file may list tasks that have succeeded
 // since: those that were mended, and those whose failures a stopped run has not kept.
 
-import { createReadStream } from 'node:fs';
+import { Buffer } from 'node:buffer';
+import { createReadStream, writeFileSync } from 'node:fs';
 import { statOf } from '../../base/platform/node/file-status.js';
 import { tryOr } from '../../utils/try-or.js';
 import { readFailed } from '../journal/read-journal.js';
@@ -9,7 +10,7 @@ import { parseJson } from '../task-json.js';
 import { hasContent } from './files.js';
 import { readLines, textOf } from './input-lines.js';
 import { taskLine } from './json.js';
-import { ReplayedFile } from './resumable-files.js';
+import { writeError } from './resumable-files.js';
 
 /** Leaves one letter, the latest, for each failure in the journal. The lines that name no task all stay. */
 export async function removeStaleLetters(path: string, journal: string): Promise<void> {
@@ -35,11 +36,9 @@ export async function removeStaleLetters(path: string, journal: string): Promise
   const kept = lines.reverse().filter(isKept).reverse();
   if (kept.length === lines.length) return;
   // The file is rewritten in place, so that it keeps its owner and its links.
-  const file = new ReplayedFile(path, () => undefined);
   try {
-    for (const line of kept) file.write(`${line}\n`);
-    file.finish();
-  } finally {
-    file.close();
+    writeFileSync(path, Buffer.concat(kept.map((line) => Buffer.from(`${line}\n`))));
+  } catch (error) {
+    throw writeError(path, error);
   }
 }

@@ -1,9 +1,9 @@
 // Kills an incremental job whose input and code change between its runs. A task is `{ id, version }`. Its result names
 // these and the edition of the worker's code, as in `t5:2:0`, so that a stale result shows.
-import { mkdtempSync, readFileSync, rmSync, writeFileSync } from 'node:fs';
+import { appendFileSync, existsSync, mkdtempSync, readFileSync, rmSync, writeFileSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
-import { changingCommandOf, isCommand, runOnce } from './process.mjs';
+import { changingCommandOf, isCommand, linesOf, runOnce } from './process.mjs';
 import { recordsOf } from './read-journal.mjs';
 
 const SOLVER = new URL('./changing-solver.mjs', import.meta.url);
@@ -12,7 +12,7 @@ import edition from './edition.mjs';
 export default exposeEdition(edition);
 `;
 
-const linesOf = (path) => readFileSync(path, 'utf8').split('\n').slice(0, -1);
+const textOf = (path) => (existsSync(path) ? readFileSync(path, 'utf8') : undefined);
 const idOf = (result) => result.split(':')[0];
 const latestById = (results) => new Map(results.map((result) => [idOf(result), result]));
 
@@ -35,7 +35,8 @@ function changed({ tasks, edition, previous }, { count }, random) {
 
 /**
  * Like `crashJob`, but the job changes before each run. After every run that is not killed, the journal and the
- * destination must be those of a clean run.
+ * destination must be those of a clean run. The command's output must be that of some complete run, or absent, even
+ * after a kill or an input that has broken off.
  *
  * @param {ReturnType<typeof import('./job.mjs').jobOf>} kind
  * @param {() => number} random
@@ -45,7 +46,7 @@ export async function crashChangingJob(kind, random) {
   const job = { ...kind, worker: join(folder, 'worker.mjs') };
   for (const name of ['journal', 'tasks', 'begun', 'taken']) job[name] = join(folder, name);
   writeFileSync(job.worker, WORKER);
-  for (const path of [job.begun, job.taken]) writeFileSync(path, '');
+  for (const path of isCommand(job) ? [job.begun] : [job.begun, job.taken]) writeFileSync(path, '');
   /** @type {string[]} */
   const violations = [];
   const report = { kills: 0, again: 0, changes: 0, violations, folder };
@@ -53,14 +54,17 @@ export async function crashChangingJob(kind, random) {
   let seen = { begun: [], stored: new Set() };
   let startMs = 300;
 
-  async function run(moment) {
+  async function run({ isBrokenOff = false, ...moment } = {}) {
     const { tasks, edition } = state;
     writeFileSync(job.tasks, tasks.map((task) => `${JSON.stringify(task)}\n`).join(''));
+    if (isBrokenOff) appendFileSync(job.tasks, '{"id":');
+    const oldOutput = textOf(job.taken);
     writeFileSync(join(folder, 'edition.mjs'), `export default ${edition};\n`);
     const end = await runOnce(changingCommandOf(job), job, moment);
     startMs = end.startMs ?? startMs;
     if (end.wasKilled) report.kills++;
-    else if (end.code !== 0) violations.push(`the run ended with ${end.code}: ${end.stderr.slice(0, 2000)}`);
+    else if (end.code !== (isBrokenOff ? 1 : 0))
+      violations.push(`the run ended with ${end.code}: ${end.stderr.slice(0, 2000)}`);
     const before = seen;
     seen = { begun: linesOf(job.begun), stored: await storedResults(job, violations) };
     for (const result of seen.begun.slice(before.begun.length)) {
@@ -71,12 +75,18 @@ export async function crashChangingJob(kind, random) {
     if (job.byId) violations.push(...overwritten(seen));
     const expected = tasks.map(({ id, version }) => `${id}:${version}:${edition}`);
     if (end.code === 0) violations.push(...afterCompleteRun(job, expected, seen));
+    else if (isCommand(job) && textOf(job.taken) !== oldOutput) {
+      // A kill can come just after the output has been replaced.
+      if (end.wasKilled && !isBrokenOff) violations.push(...afterCompleteRun(job, expected, seen));
+      else violations.push('a run that has failed has changed the output');
+    }
   }
 
   function nextMoment() {
     const isGroup = random() < 0.5;
     // The first kill must interrupt the job, however late it arrives.
     if (report.kills === 0) return { workMs: random() * job.workMs, stuck: state.tasks.at(-1).id, isGroup };
+    if (isCommand(job) && random() < 0.3) return { isBrokenOff: random() < 0.5 };
     if (random() < 0.2) return { startMs: (0.5 + random() / 2) * startMs, isGroup };
     return { workMs: random() * random() * job.workMs, isGroup };
   }

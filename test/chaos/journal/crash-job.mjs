@@ -1,12 +1,9 @@
-import { mkdtempSync, readFileSync, rmSync, writeFileSync } from 'node:fs';
+import { existsSync, mkdtempSync, readFileSync, rmSync, writeFileSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { allNames, hasSegments, nameIn, ROWS, resultNames, taskOf, tasksOf } from './job.mjs';
-import { commandOf, isCommand, runOnce } from './process.mjs';
+import { commandOf, isCommand, linesOf, partialOf, runOnce } from './process.mjs';
 import { contentOf } from './read-journal.mjs';
-
-/** Returns the complete lines of a file. */
-const linesOf = (path) => readFileSync(path, 'utf8').split('\n').slice(0, -1);
 
 /**
  * Runs a job, kills it at random moments, and starts it again until it is complete, and then once more. After each run
@@ -20,7 +17,7 @@ export async function crashJob(kind, random) {
   const job = { ...kind };
   for (const name of ['journal', 'tasks', 'begun', 'taken']) job[name] = join(folder, name);
   writeFileSync(job.tasks, `${tasksOf(job).join('\n')}\n`);
-  for (const path of [job.begun, job.taken]) writeFileSync(path, '');
+  for (const path of isCommand(job) ? [job.begun] : [job.begun, job.taken]) writeFileSync(path, '');
   /** @type {string[]} */
   const violations = [];
   const report = {
@@ -48,10 +45,11 @@ export async function crashJob(kind, random) {
     const before = seen;
     seen = {
       begun: linesOf(job.begun),
-      taken: linesOf(job.taken).map((line) => (isCommand(job) ? nameIn(line, job) : line)),
+      taken: savedIn(existsSync(partialOf(job)) ? partialOf(job) : job.taken, job),
       ...(await contentOf(job, violations)),
     };
     violations.push(...afterRun(job, names, before, seen));
+    if (isCommand(job) && existsSync(job.taken)) violations.push(...wholeOutput(job, names));
     // A run deletes the orphans of earlier runs before it starts a task.
     if (seen.begun.length > before.begun.length) report.orphaned += seen.orphans;
     for (const rows of replayedRows(job, before, seen)) {
@@ -122,6 +120,8 @@ export async function crashJob(kind, random) {
   return report;
 }
 
+const savedIn = (path, job) => linesOf(path).map((line) => (isCommand(job) ? nameIn(line, job) : line));
+
 /** For each task whose segments were stored before a run, returns how many of its rows that run has saved. */
 function replayedRows(job, before, { taken }) {
   const saved = taken.slice(before.taken.length);
@@ -157,7 +157,15 @@ function* atEnd(job, tasks, names, { taken, settled, orphans }) {
   }
   if (settled.size !== tasks.length) yield `${settled.size} outcomes of ${tasks.length} tasks`;
   if (orphans > 0) yield `the complete job has ${orphans} segments that no outcome names`;
-  if (!isCommand(job)) return;
+  if (existsSync(partialOf(job))) yield 'the complete job has left its partial file';
+}
+
+/** Whenever the command's output exists, it is that of a complete run. */
+function* wholeOutput(job, names) {
+  const taken = savedIn(job.taken, job);
+  if (taken.toSorted().join() !== [...names].sort().join()) {
+    yield `the output is not that of a complete run: it has ${taken.length} lines for ${names.size} results`;
+  }
   if (readFileSync(job.taken).at(-1) !== 0x0a) yield 'the output ends with a torn line';
   const ofScheduler = taken.filter((name) => !name.includes('/'));
   const inOrder = tasksOf(job).flatMap((task) => resultNames(task, job));

@@ -1,6 +1,6 @@
 // Starts the processes of a job, and kills them.
 import { spawn } from 'node:child_process';
-import { statSync } from 'node:fs';
+import { existsSync, readFileSync, statSync } from 'node:fs';
 import { fileURLToPath } from 'node:url';
 
 const at = (path) => fileURLToPath(new URL(path, import.meta.url));
@@ -10,6 +10,12 @@ const MAX_POLLS = 60_000 / POLL_MS;
 
 /** Whether the job is run by `rearguard run`, which writes the results themselves to the file `taken`. */
 export const isCommand = ({ consumer }) => consumer === 'output';
+
+/** The command writes here until it has reached its end. */
+export const partialOf = (job) => `${job.taken}.partial`;
+
+/** Returns the complete lines of a file, if it exists. */
+export const linesOf = (path) => (existsSync(path) ? readFileSync(path, 'utf8').split('\n').slice(0, -1) : []);
 
 function runCommandOf(job, worker, flags) {
   const run = [at('../../../dist/node/cli/rearguard.js'), 'run', '--size', `${job.size}`];
@@ -24,7 +30,7 @@ export const commandOf = (job) =>
 /** The same for an incremental job. */
 export const changingCommandOf = (job) =>
   isCommand(job)
-    ? runCommandOf(job, job.worker, ['--incremental', ...(job.byId ? ['--id', 'id'] : [])])
+    ? runCommandOf(job, job.worker, ['--incremental', '--allow-shrink', ...(job.byId ? ['--id', 'id'] : [])])
     : [at('changing-child.mjs')];
 
 /**
@@ -36,7 +42,10 @@ export const changingCommandOf = (job) =>
  * started. Otherwise they must end by themselves.
  */
 export function runOnce(args, job, { startMs, workMs, stuck = '', isGroup = false } = {}) {
-  const progress = () => statSync(job.taken).size;
+  const progress = () => {
+    const stats = statSync(isCommand(job) ? partialOf(job) : job.taken, { throwIfNoEntry: false });
+    return `${stats?.size} ${stats?.mtimeMs}`;
+  };
   const before = progress();
   const startedAt = performance.now();
   // Extra certificates make each start slower.
