@@ -77,7 +77,7 @@ export const GUARDS = {
     const { fileJournal } = await importBuilt('journal');
     const directory = mkdtempSync(join(tmpdir(), 'bench-growth-'));
     try {
-      const journal = fileJournal(join(directory, 'job.journal'), { id: String });
+      const journal = fileJournal(join(directory, 'job.journal'), { id: String, replay: 'none' });
       const items = Math.max(groupSize, 20_000);
       const results$ = pullFrom(listOf(items)).pipe(solveWith(await solverOf('echo'), { journal }));
       const saved$ = results$.pipe(

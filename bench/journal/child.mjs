@@ -21,7 +21,9 @@ const directory = mkdtempSync(join(tmpdir(), 'bench-journal-'));
 
 async function journalOptions() {
   const { fileJournal } = await import('../../dist/node/journal.js');
-  return { journal: fileJournal(join(directory, 'job.journal'), { id: ({ pass, path }) => `${pass} ${path}` }) };
+  return {
+    journal: fileJournal(join(directory, 'job.journal'), { id: ({ pass, path }) => `${pass} ${path}`, replay: 'none' }),
+  };
 }
 
 const readClocks = startClocks();

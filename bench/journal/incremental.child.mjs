@@ -21,7 +21,10 @@ function save() {
   results++;
 }
 await pullFrom(scheduler)
-  .pipe(solveWith(pool, { journal: fileJournal(path, { id: ({ id }) => id, incremental: true }) }), saveWith(save))
+  .pipe(
+    solveWith(pool, { journal: fileJournal(path, { id: ({ id }) => id, incremental: true, replay: 'none' }) }),
+    saveWith(save),
+  )
   .forEach(() => {});
 const clocks = await closeAfterRollCall(pool, readClocks());
 const expected = isRerun ? Math.ceil(count / CHANGES_EVERY) : count;

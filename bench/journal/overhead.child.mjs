@@ -20,7 +20,10 @@ function save() {
   results++;
 }
 await pullFrom(scheduler)
-  .pipe(solveWith(pool, { journal: fileJournal(path, { id: ({ id }) => id, incremental }) }), saveWith(save))
+  .pipe(
+    solveWith(pool, { journal: fileJournal(path, { id: ({ id }) => id, incremental, replay: 'none' }) }),
+    saveWith(save),
+  )
   .forEach(() => {});
 const clocks = await closeAfterRollCall(pool, readClocks());
 if (results !== count) throw new Error(`${results} results were saved instead of ${count}`);

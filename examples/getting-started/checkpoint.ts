@@ -7,7 +7,7 @@ import type solver from './primes.worker.ts';
 const worker: WorkerOf<typeof solver> = new URL('./primes.worker.ts', import.meta.url);
 const limits = Array.from({ length: 30 }, (_, index) => (index + 1) * 10_000);
 
-const journal = fileJournal('primes.journal', { id: (limit: number) => limit });
+const journal = fileJournal('primes.journal', { id: (limit: number) => limit, replay: 'none' });
 const pool$ = workerPool({ scheduler: limits, worker, journal });
 
 async function save({ limit, count }: { limit: number; count: number }) {

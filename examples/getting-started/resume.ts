@@ -10,7 +10,7 @@ function* limits(from: number) {
 
 const worker = new URL('./primes.worker.ts', import.meta.url);
 
-workerPool({ scheduler: limits, worker, journal: fileJournal('primes.journal') })
+workerPool({ scheduler: limits, worker, journal: fileJournal('primes.journal', { replay: 'none' }) })
   .pipe(
     map((result) => `${JSON.stringify(result)}\n`),
     batch({ count: 100 }),

@@ -4,7 +4,7 @@ import { fileJournal } from 'rearguard/journal';
 import type solver from './words.worker.ts';
 
 const worker: WorkerOf<typeof solver> = new URL('./words.worker.ts', import.meta.url);
-const journal = fileJournal('rows.journal', { id: (text: string) => text });
+const journal = fileJournal('rows.journal', { id: (text: string) => text, replay: 'none' });
 
 // The generator receives one result, and not the whole job. So the journal knows which rows belong to that result.
 async function* toRows(count: number) {

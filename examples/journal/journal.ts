@@ -6,7 +6,7 @@ import type solver from './words.worker.ts';
 
 const worker: WorkerOf<typeof solver> = new URL('./words.worker.ts', import.meta.url);
 mkdirSync('build', { recursive: true });
-const journal = fileJournal('build/words.journal', { id: (text: string) => text });
+const journal = fileJournal('build/words.journal', { id: (text: string) => text, replay: 'none' });
 // This makes the example repeatable. A real job keeps its journal, or it could not resume.
 journal.remove();
 

@@ -11,7 +11,7 @@ const pool = createPool(worker, { size: 1 });
 const path = join(mkdtempSync(join(tmpdir(), 'picky-')), 'picky.journal');
 
 const texts = ['one', 'far too long for it', 'two'];
-const kept = { journal: fileJournal(path, { id: (text: string) => text }) };
+const kept = { journal: fileJournal(path, { id: (text: string) => text, replay: 'none' }) };
 const counts$ = pullFrom(texts).pipe(solveWith(pool, { ...kept, deadLetters: () => undefined }));
 await lastValueFrom(counts$.pipe(saveWith((count) => count)));
 await pool.close();

@@ -4,7 +4,7 @@ import { fileJournal } from 'rearguard/journal';
 import { lastValueFrom } from 'rxjs';
 
 const worker = new URL('./words.worker.ts', import.meta.url);
-const journal = fileJournal('counts.journal', { id: String });
+const journal = fileJournal('counts.journal', { id: String, replay: 'none' });
 const pool$ = workerPool({ scheduler: ['one', 'two words', 'now three words'], worker, journal });
 drainOnSignals(pool$);
 

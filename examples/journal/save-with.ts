@@ -3,7 +3,7 @@ import { batch, saveWith, workerPool } from 'rearguard';
 import { fileJournal } from 'rearguard/journal';
 
 const worker = new URL('./words.worker.ts', import.meta.url);
-const journal = fileJournal('words.journal', { id: String });
+const journal = fileJournal('words.journal', { id: String, replay: 'none' });
 
 workerPool({ scheduler: ['one', 'two words', 'now three words'], worker, journal })
   .pipe(

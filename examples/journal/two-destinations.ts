@@ -5,7 +5,7 @@ import { fileJournal } from 'rearguard/journal';
 const counts$ = workerPool({
   scheduler: ['one', 'two words', 'now three words'],
   worker: new URL('./words.worker.ts', import.meta.url),
-  journal: fileJournal('counts.journal', { id: String }),
+  journal: fileJournal('counts.journal', { id: String, replay: 'none' }),
 });
 
 async function save(count: unknown) {

@@ -30,6 +30,7 @@ const job$ = workerPool({
     job: 'compress-json',
     id: (path: string) => basename(path),
     retryFailed: values['retry-failed'],
+    replay: 'none',
   }),
   // Log each file that fails, and continue with the others.
   deadLetters: ({ task, error }) =>

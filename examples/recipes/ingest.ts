@@ -92,7 +92,10 @@ const files$ = workerPool({
   worker,
   // Few parsed files wait, so little remains to be saved after Ctrl-C.
   queueCapacity: 2,
-  journal: fileJournal(`${output}.journal`, { id: (path: string) => basename(path) }),
+  journal: fileJournal(`${output}.journal`, {
+    id: (path: string) => basename(path),
+    replay: 'none',
+  }),
   onInterrupted: () => console.error('Interrupted. Run again to resume.'),
 });
 drainOnSignals(files$, { timeout: 10_000 });

@@ -13,6 +13,7 @@ await mkdir('output', { recursive: true });
 const journal = fileJournal('output/rebuild.journal', {
   id: (path: string) => path,
   incremental: true,
+  replay: 'none',
 });
 const saved$ = workerPool({ scheduler: paths, worker, journal }).pipe(
   saveWith(({ name, bytes }) => writeFile(join('output', `${name}.gz`), bytes)),

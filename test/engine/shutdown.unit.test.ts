@@ -131,7 +131,7 @@ describe('failures during shutdown', () => {
           scheduler: ['a', 'b', 'c'],
           worker: inlineWorker(solve),
           size: 1,
-          journal: fileJournal(path, { id: String }),
+          journal: fileJournal(path, { id: String, replay: 'none' }),
           deadLetters: (letter) => dead.push(letter),
           ...FAIL_IF_INTERRUPTED,
           ...options,
@@ -346,7 +346,7 @@ describe('a call of saveWith whose stream is cut short', () => {
   it('is not acknowledged, although onInterrupted lets it complete', async () => {
     const folder = temporaryFolder();
     const worker = inlineWorker((text: string) => text);
-    const journal = fileJournal(join(folder, 'files.journal'), { id: (file: string) => file });
+    const journal = fileJournal(join(folder, 'files.journal'), { id: (file: string) => file, replay: 'none' });
     const files = () => workerPool({ scheduler: ['a.csv'], worker, size: 1, journal });
     const pool = createPool(worker, { size: 1 });
     const rowsOf = (file: string) => concat(of(`first row of ${file}`), NEVER);

@@ -63,7 +63,7 @@ const OPTIONS: [string, MapAsyncOptions][] = [
 const job = { scheduler: [1, 2, 3], worker: inlineWorker((n: number) => n), size: 1 };
 const failingJob = { ...job, worker: inlineWorker((_: number) => Promise.reject(new Error('bad'))) };
 const refused$ = throwError(() => new Error('refused'));
-const newJournal = () => fileJournal(join(folder(), 'job.journal'), { id: String });
+const newJournal = () => fileJournal(join(folder(), 'job.journal'), { id: String, replay: 'none' });
 
 /** Stands in for an HTTP client: a row is sent only when its Observable is subscribed to, and that takes a while. */
 function client() {

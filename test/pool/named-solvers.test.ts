@@ -195,7 +195,7 @@ describe('named solvers on real workers', () => {
           workerPool({
             scheduler: [1],
             worker: namedSolver(worker, solver),
-            journal: fileJournal(path, { id: String }),
+            journal: fileJournal(path, { id: String, replay: 'none' }),
           }).pipe(saving()),
         );
       await expect(run('c' as 'a')).rejects.toThrow('solver must be one of a, b');

@@ -209,7 +209,8 @@ describe('a journal', () => {
   });
 
   /** Looking up a task takes time, so tasks wait between their source and the pool. */
-  const slowJournal = () => fileJournal(join(temporaryFolder(), 'journal'), { id: (row) => String(work(row)) });
+  const slowJournal = () =>
+    fileJournal(join(temporaryFolder(), 'journal'), { id: (row) => String(work(row)), replay: 'none' });
 
   it.each([false, true])('finishes the pushed tasks when its pool closes (complete: %s)', async (isComplete) => {
     const [pool, rows$, onInterrupted] = [open(), new Subject<number>(), vi.fn()];
@@ -224,7 +225,7 @@ describe('a journal', () => {
   it('delivers the results that wait for a slice before an error', async () => {
     const seen: number[] = [];
     const scheduler = [...ROWS, -1];
-    const journal = fileJournal(join(temporaryFolder(), 'journal'), { id: String });
+    const journal = fileJournal(join(temporaryFolder(), 'journal'), { id: String, replay: 'none' });
     const pool$ = workerPool({ scheduler, worker, size: 1, ordered: true, journal });
     await expect(all(pool$.pipe(saveWith((row) => seen.push(work(row)))))).rejects.toThrow('negative');
     expect(seen).toEqual(ROWS);

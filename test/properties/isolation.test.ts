@@ -24,7 +24,7 @@ function withJournal(): Target {
     journal() {
       streams++;
       let tasks = 0;
-      return fileJournal(path(), { id: () => tasks++, duplicateIds: 'error' });
+      return fileJournal(path(), { id: () => tasks++, duplicateIds: 'error', replay: 'none' });
     },
     async afterStream(outcomes) {
       const statuses: string[] = [];

@@ -18,7 +18,10 @@ it.each([
   ['in the buffer, without a journal', () => ({})],
   [
     'for processResult, with a journal',
-    () => ({ processResult: taking(500), journal: fileJournal(join(folder(), 'job.journal'), { id: String }) }),
+    () => ({
+      processResult: taking(500),
+      journal: fileJournal(join(folder(), 'job.journal'), { id: String, replay: 'none' }),
+    }),
   ],
 ])('results that wait %s are saved before the error', async (_, options) => {
   const pool$ = workerPool({ scheduler: [1, 2, 3, -1], worker, size: 1, ...options() });

@@ -26,7 +26,7 @@ import { folder, saving } from '../support/journaled.js';
 import { all, anyWorker, echoes } from '../support/pools.js';
 
 const options = { scheduler: [1, 2, 3], worker: inlineWorker((n: number) => n), size: 1 };
-const newJournal = () => fileJournal(join(folder(), 'job.journal'), { id: JSON.stringify });
+const newJournal = () => fileJournal(join(folder(), 'job.journal'), { id: JSON.stringify, replay: 'none' });
 
 describe('an Observable from processResult', () => {
   it.each(['without', 'with'])('gives its last value, or undefined, %s a journal', async (mode) => {
@@ -172,7 +172,7 @@ describe.each(['processResult', 'deadLetters', 'onOutcome'])('a pool in the Obse
   });
 
   it('runs again after that, if the job has a journal', async () => {
-    const journal = fileJournal(join(folder(), 'job.journal'), { id: String, duplicateIds: 'error' });
+    const journal = fileJournal(join(folder(), 'job.journal'), { id: String, duplicateIds: 'error', replay: 'none' });
     await run(journal, 5);
     expect(await run(journal)).toEqual({ saved: PARTS, error: undefined });
     expect((await run(journal)).saved).toEqual([]);
@@ -207,7 +207,7 @@ describe('an inner workerPool that is drained', () => {
     ['loses its rest in a mapAsync within a call', inCall((saveParts) => mapAsync(saveParts)), noop, []],
     ['runs again in a concatMap within a call', inCall((saveParts) => concatMap(saveParts)), noop, PARTS],
   ])('%s', async (_, nest, onInterrupted, savedWhenResumed) => {
-    const journal = fileJournal(join(folder(), 'job.journal'), { id: String, duplicateIds: 'error' });
+    const journal = fileJournal(join(folder(), 'job.journal'), { id: String, duplicateIds: 'error', replay: 'none' });
     async function run(drainAt?: number): Promise<number[]> {
       const saved: number[] = [];
       function saveParts(): Observable<number> {

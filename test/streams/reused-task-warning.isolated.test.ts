@@ -93,7 +93,11 @@ it.each([
 });
 
 it('warns in a stream with a journal', async () => {
-  await all(solveOn(open(), (_from) => rows(), { journal: fileJournal(join(folder(), 'job.journal')) }).pipe(saving()));
+  await all(
+    solveOn(open(), (_from) => rows(), {
+      journal: fileJournal(join(folder(), 'job.journal'), { replay: 'none' }),
+    }).pipe(saving()),
+  );
   expect(codes()).toEqual(WARNED);
 });
 
@@ -159,7 +163,7 @@ it('there is no warning if the earlier task was cancelled, or skipped by a journ
   controller.abort();
   await expect(cancelled).rejects.toThrow();
   await pool.run(Object.assign(row, { id: 1 }));
-  const journal = fileJournal(join(folder(), 'job.journal'), { id: (task) => JSON.stringify(task) });
+  const journal = fileJournal(join(folder(), 'job.journal'), { id: (task) => JSON.stringify(task), replay: 'none' });
   const options = { journal };
   await all(solveOn(pool, [{ id: 0 }, { id: 1 }], options).pipe(saving()));
   expect(await all(solveOn(pool, later(rows(3)), options).pipe(saving()))).toEqual([{ id: 2 }]);

@@ -22,7 +22,7 @@ export default ${solver};
 `;
 
 export interface BuildOptions extends Omit<Partial<WorkerPoolOptions<unknown, unknown>>, 'journal'> {
-  readonly journal?: FileJournalOptions;
+  readonly journal?: Partial<FileJournalOptions>;
 }
 
 /** A folder with the worker `worker.mjs` and its incremental job. A task is its own id. */
@@ -39,8 +39,8 @@ export function incrementalProject(files: Files, home = temporaryFolder()) {
     }
   }
 
-  const journal = (options?: FileJournalOptions, file = path) =>
-    fileJournal(file, { id: (task) => JSON.stringify(task), incremental: true, ...options });
+  const journal = (options?: Partial<FileJournalOptions>, file = path) =>
+    fileJournal(file, { replay: 'none', id: (task) => JSON.stringify(task), incremental: true, ...options });
 
   const job = (scheduler: WorkerPoolOptions<unknown, unknown>['scheduler'], options: BuildOptions = {}) =>
     workerPool<unknown, unknown>({ scheduler, worker, size: 1, ...options, journal: journal(options.journal) });

@@ -13,13 +13,13 @@ export const STOPPED = new Error('stopped');
 export const rowsIn = (value: unknown): number[] => [value].flat(Infinity) as number[];
 
 /** Returns a job with a new journal, whose results are these chunks, in order. Each subscription resumes it. */
-export function journaledChunks(chunks: readonly number[][], options?: FileJournalOptions<number>) {
+export function journaledChunks(chunks: readonly number[][], options?: Partial<FileJournalOptions<number>>) {
   return workerPool({
     scheduler: [...chunks.keys()],
     worker: inlineWorker((task: number) => chunks[task] as number[]),
     size: 1,
     ordered: true,
-    journal: fileJournal(join(folder(), 'job.journal'), { id: String, ...options }),
+    journal: fileJournal(join(folder(), 'job.journal'), { replay: 'none', id: String, ...options }),
   });
 }
 

@@ -11,6 +11,7 @@
 //   sleeping → waiting               The event loop has had a turn. A new time slice begins, and calls `resume`.
 //   any state → stopped              `stop` is called. A running step still finishes, but no other follows.
 
+import { eventLoop } from '../../base/platform/clocks.js';
 import { type EventLoop, TimeSlice } from '../../utils/time-slice.js';
 
 /** The first time slice has at least this many steps, so that a small journal is open when `subscribe` returns. */
@@ -126,4 +127,18 @@ export class Coroutine {
     });
     this.state = { name: 'sleeping', cancel };
   }
+}
+
+/** Runs steps that never wait, in time slices. `onEnd` receives the error that one of them has thrown, if any. */
+export function runToEnd(steps: Steps, onEnd: (error?: unknown) => void): void {
+  const end = (error?: unknown): void => {
+    coroutine.stop();
+    onEnd(error);
+  };
+  function* untilEnd(): Steps {
+    yield* steps;
+    yield end;
+  }
+  const coroutine = new Coroutine(untilEnd(), eventLoop, end);
+  coroutine.resume();
 }

@@ -50,7 +50,6 @@ export function planOf(settings: JournalSettings, { ordered, isPulled }: StreamF
 function waitingOf(settings: JournalSettings, identifiedBy: Plan['identifiedBy'], mayChange: boolean): Plan['waiting'] {
   // If the id is the whole task, a changed task is a new one.
   if (settings.renameRepeat || identifiedBy === 'message') return { failures: false, results: 'none' };
-  if (settings.keepsReplayOrder) return { failures: mayChange, results: 'none' };
   // A numbered task is jumped over once its result is saved.
   if (identifiedBy === 'position') return { failures: mayChange, results: mayChange ? 'unsaved' : 'none' };
   // Arrays may be batches, which this run groups differently.

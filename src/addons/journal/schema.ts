@@ -107,6 +107,8 @@ interface JobVersion {
   /** The table `files` has what the workers have read for all outcomes. */
   readonly isObserved?: boolean | undefined;
   readonly hasEndedByFailure?: boolean | undefined;
+  /** How many tasks had a result after the last complete incremental run. It outlasts a change of the version. */
+  readonly resultCount?: number | undefined;
 }
 
 /** The entries of the table `meta`. */

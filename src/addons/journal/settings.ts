@@ -6,8 +6,10 @@ export interface JournalSettings extends CommandSettings {
   readonly job: string;
   readonly force: boolean;
   readonly replay: 'none' | 'results';
+  /** It is also set in every incremental run. */
   readonly retryFailed: boolean;
   readonly incremental: boolean;
+  readonly allowShrink: boolean;
   readonly skipChangedTasks: boolean;
   readonly duplicateIds: 'error' | 'skip' | 'redelivered' | undefined;
   readonly syncInterval: number | 'always';
@@ -22,8 +24,8 @@ export interface CommandSettings {
    * precedence over `duplicateIds`.
    */
   readonly renameRepeat?: ((id: string) => string) | undefined;
-  /** Whether results are replayed in the order in which they were stored, so that they match an existing file. */
-  readonly keepsReplayOrder?: boolean | undefined;
+  /** Is told how many tasks a complete incremental run has forgotten, because they are gone. */
+  readonly onForget?: ((count: number) => void) | undefined;
   /** Whether a failure ends the job although it is handled. */
   readonly failsFast?: boolean | undefined;
   /** Whether the input had lines that never became tasks. The command reports those itself. */

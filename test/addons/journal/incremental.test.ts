@@ -204,12 +204,12 @@ describe('a run without the option', () => {
 });
 
 describe('is refused', () => {
-  it.each<[string, FileJournalOptions]>([
+  it.each<[string, Partial<FileJournalOptions>]>([
     ['without id', {}],
     ['with skipChangedTasks', { id: String, skipChangedTasks: true }],
     ['for the messages of a broker', { id: String, duplicateIds: 'redelivered' }],
   ])('%s', (_, options) => {
-    const create = () => fileJournal('job.journal', { ...options, incremental: true });
+    const create = () => fileJournal('job.journal', { replay: 'none', ...options, incremental: true });
     expect(create).toThrow(OptionError);
     expect(create).toThrow('incremental needs the option id');
   });
@@ -244,7 +244,7 @@ describe('is refused', () => {
   it('behind a journal, unless that one replays', async () => {
     const home = folder();
     const worker = inlineWorker(String);
-    const journal = fileJournal(join(home, 'second'), { id: String, incremental: true });
+    const journal = fileJournal(join(home, 'second'), { id: String, incremental: true, replay: 'none' });
     const run = (replay: 'none' | 'results') =>
       all(
         workerPool({

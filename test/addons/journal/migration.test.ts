@@ -26,7 +26,7 @@ function storedJournal(format: number, name: JobName): string {
 }
 
 /** Runs a job to its end. Returns the names of the tasks that ran, and the results that were saved, both sorted. */
-async function run(path: string, name: JobName, otherOptions?: FileJournalOptions) {
+async function run(path: string, name: JobName, otherOptions?: Partial<FileJournalOptions>) {
   const { options, scheduler } = JOBS[name];
   const ran: string[] = [];
   const saved: unknown[] = [];
@@ -34,7 +34,7 @@ async function run(path: string, name: JobName, otherOptions?: FileJournalOption
     ran.push(nameOf(task));
     return solve(task, context);
   });
-  const journal = fileJournal(path, { ...options, ...otherOptions });
+  const journal = fileJournal(path, { replay: 'none', ...options, ...otherOptions });
   await workerPool<unknown, unknown>({ scheduler, worker, size: 1, journal, deadLetters() {} })
     .pipe(saveWith((result) => void saved.push(result)))
     .forEach(() => {});

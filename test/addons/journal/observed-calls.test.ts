@@ -36,7 +36,7 @@ describeOnPosix.each([
     }
     /** Returns the result of each task that has run. */
     async function run(): Promise<Record<string, unknown>> {
-      const journal = fileJournal(journalPath, { id: String, incremental: isIncremental });
+      const journal = fileJournal(journalPath, { id: String, incremental: isIncremental, replay: 'none' });
       const options = { worker, isolation, size: 1, concurrencyPerWorker, workerData: home };
       const pool$ = workerPool<string, [string, unknown]>({ ...options, scheduler: tasks, journal });
       return Object.fromEntries(await all(pool$.pipe(saving())));

@@ -90,7 +90,7 @@ it('runs the tasks again that have failed in the stopped run of an incremental j
 
 it('delivers the results again whose saves have failed, if saveWith stops the job', async () => {
   warnings();
-  const journal = fileJournal(join(folder(), 'job.journal'), { id: String });
+  const journal = fileJournal(join(folder(), 'job.journal'), { id: String, replay: 'none' });
   const job$ = workerPool({ scheduler: upTo(6), worker: inlineWorker(Number), size: 1, journal });
   const save = (fates: string) => all(job$.pipe(saveWith(failing(fates), { maxFailuresInARow: 3, deadLetters() {} })));
   await expect(save('.xxxxx')).rejects.toEqual(STOPPED);

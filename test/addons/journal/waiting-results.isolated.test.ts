@@ -50,7 +50,7 @@ function newJob(
     worker: inlineWorker(solve),
     size: 1,
     ordered: true,
-    journal: fileJournal(join(folder(), 'job.journal')),
+    journal: fileJournal(join(folder(), 'job.journal'), { replay: 'none' }),
     ...options,
   });
 }

@@ -21,7 +21,10 @@ const REFUSED = {
 const rendering = (layout: string): string =>
   `export default (task) => {\n  if (task === '${layout}') throw new Error('bug');\n  return task + ' ${layout}';\n};\n`;
 
-function newProject(defaults: FileJournalOptions, files: Record<string, string> = { 'w.mjs': rendering('old') }) {
+function newProject(
+  defaults: Partial<FileJournalOptions>,
+  files: Record<string, string> = { 'w.mjs': rendering('old') },
+) {
   const home = folder();
   const path = join(home, 'job.journal');
   function write(file: string, text: string): void {
@@ -30,9 +33,10 @@ function newProject(defaults: FileJournalOptions, files: Record<string, string> 
   }
   for (const [file, text] of Object.entries(files)) write(file, text);
   const worker = pathToFileURL(join(home, 'w.mjs'));
-  const journal = (options?: FileJournalOptions) => fileJournal(path, { id: String, ...defaults, ...options });
+  const journal = (options?: Partial<FileJournalOptions>) =>
+    fileJournal(path, { replay: 'none', id: String, ...defaults, ...options });
   /** Returns the results, or the error. */
-  const run = (scheduler: string[], options?: FileJournalOptions): Promise<unknown> =>
+  const run = (scheduler: string[], options?: Partial<FileJournalOptions>): Promise<unknown> =>
     all(workerPool({ scheduler, worker, size: 1, journal: journal(options) }).pipe(saving())).catch(identity);
   return { home, path, worker, journal, run, write, edit: (layout: string) => write('w.mjs', rendering(layout)) };
 }
@@ -68,7 +72,7 @@ describe('an edited worker', () => {
     expect(await run(['a', 'b'])).toEqual(['a old', 'b new']);
   });
 
-  it.each<[FileJournalOptions, string[]]>([
+  it.each<[Partial<FileJournalOptions>, string[]]>([
     [{}, ['b new']],
     [{ replay: 'results', job: 'site' }, ['a old', 'b new']],
     [{ replay: 'results', retryFailed: true }, ['a old', 'b new']],

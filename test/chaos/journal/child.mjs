@@ -13,7 +13,11 @@ const worker = new URL('./job.worker.mjs', import.meta.url);
 const poolOptions = { size: job.size, isolation: job.isolation };
 const { scheduler, ...options } = {
   ...streamOf(job),
-  journal: fileJournal(job.journal, { id: job.byId ? String : undefined, syncInterval: job.syncInterval }),
+  journal: fileJournal(job.journal, {
+    id: job.byId ? String : undefined,
+    syncInterval: job.syncInterval,
+    replay: 'none',
+  }),
   // This makes the journal record any task that is wrongly blamed for the kills, so that the checks can detect it.
   deadLetters: { next() {} },
 };

@@ -37,7 +37,7 @@ const MODES = {
   async remote() {
     const results$ = pullFrom(tasks(0)).pipe(
       solveWith(remote(addressOf(settings)), {
-        journal: fileJournal(join(folder, 'journal'), { id: ({ id }) => id }),
+        journal: fileJournal(join(folder, 'journal'), { id: ({ id }) => id, replay: 'none' }),
         ordered: features.includes('ordered'),
         key: features.includes('key') ? ({ id }) => id % KEYS : undefined,
         retry: retryOf(settings),

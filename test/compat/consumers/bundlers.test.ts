@@ -105,7 +105,7 @@ import { saveWith, workerPool as runJob } from 'rearguard';
 import { fileJournal } from 'rearguard/journal';
 import { inlineWorker } from 'rearguard/testing';
 
-runJob({ scheduler: [1], worker: inlineWorker((n) => n), journal: fileJournal('job.journal', { id: String }) })
+runJob({ scheduler: [1], worker: inlineWorker((n) => n), journal: fileJournal('job.journal', { id: String, replay: 'none' }) })
   .pipe(saveWith(() => {}))
   .subscribe();
 `;

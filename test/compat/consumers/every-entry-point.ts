@@ -11,7 +11,7 @@ import { exposeSolver } from 'rearguard/worker';
 const square = exposeSolver((task: number) => task * task);
 const pool: Pool<number, number> = createPool(inlineWorker(square.solve), { size: 1 });
 instrument(pool);
-pullFrom((from) => [from]).pipe(solveWith(pool, { journal: fileJournal('squares.journal') }));
+pullFrom((from) => [from]).pipe(solveWith(pool, { journal: fileJournal('squares.journal', { replay: 'none' }) }));
 showProgress(pool);
 report(pool, 'run.html');
 createNatsQueue({ connection: 'nats://127.0.0.1:4222', name: 'squares' });

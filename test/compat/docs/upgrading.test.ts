@@ -64,7 +64,7 @@ describe('a job with a journal', () => {
     const path = newPath();
     const save = vi.fn(async (result: unknown) => result).mockRejectedValueOnce(new Error('disk full'));
     async function run() {
-      const pool$ = workerPool({ scheduler: ['a'], worker, journal: fileJournal(path, { id }) });
+      const pool$ = workerPool({ scheduler: ['a'], worker, journal: fileJournal(path, { id, replay: 'none' }) });
       await lastValueFrom(pool$.pipe(saveWith(save)), { defaultValue: undefined });
     }
     await expect(run()).rejects.toThrow('disk full');
@@ -76,7 +76,7 @@ describe('a job with a journal', () => {
   it('refuses a last mapAsync before its first call, even if that returns nothing', async () => {
     warnings();
     const save = vi.fn(async () => {});
-    const pool$ = workerPool({ scheduler: ['a'], worker, journal: fileJournal(newPath(), { id }) });
+    const pool$ = workerPool({ scheduler: ['a'], worker, journal: fileJournal(newPath(), { id, replay: 'none' }) });
     await expect(collect(pool$.pipe(mapAsync(save)))).rejects.toThrow(UnsafePipeError);
     expect(save).not.toHaveBeenCalled();
   });
@@ -85,7 +85,12 @@ describe('a job with a journal', () => {
     const path = newPath();
     const processResult = vi.fn((result: unknown) => result);
     async function run() {
-      const pool$ = workerPool({ scheduler: ['a', 'b'], worker, processResult, journal: fileJournal(path, { id }) });
+      const pool$ = workerPool({
+        scheduler: ['a', 'b'],
+        worker,
+        processResult,
+        journal: fileJournal(path, { id, replay: 'none' }),
+      });
       return await lastValueFrom(
         pool$.pipe(
           saveWith((result) => result),
@@ -103,7 +108,7 @@ describe('a job with a journal', () => {
     onTestFinished(() => process.chdir(previous));
     const id = (task: { name: string }) => task.name;
     function run(time: number) {
-      const journal = fileJournal('job.journal', { id, skipChangedTasks: true });
+      const journal = fileJournal('job.journal', { id, skipChangedTasks: true, replay: 'none' });
       return saved(workerPool({ scheduler: [{ name: 'a', time }], worker, journal }));
     }
     expect([await run(1), await run(2)]).toEqual([[{ name: 'a', time: 1 }], []]);
@@ -115,7 +120,11 @@ describe('a job with a journal', () => {
       const folder = await realpath(input);
       const scheduler = names.map((name) => join(folder, name));
       return saved(
-        workerPool({ scheduler, worker, journal: fileJournal(path, { id: (file: string) => basename(file) }) }),
+        workerPool({
+          scheduler,
+          worker,
+          journal: fileJournal(path, { id: (file: string) => basename(file), replay: 'none' }),
+        }),
       );
     }
     expect([await run(home), await run(relative('.', home))]).toEqual([[join(home, 'a.ndjson')], []]);
@@ -125,22 +134,24 @@ describe('a job with a journal', () => {
     const path = newPath();
     const first = (journal: Journal<string>) =>
       saved(workerPool({ scheduler: ['a'], worker, workerData: { token: 'old' }, journal }));
-    await first(fileJournal(path, { id }));
-    await first(fileJournal(path, { id, job: 'import', force: true }));
+    await first(fileJournal(path, { id, replay: 'none' }));
+    await first(fileJournal(path, { id, job: 'import', force: true, replay: 'none' }));
 
     const [scheduler, token] = [['a', 'b'], 'new'];
     const pool$ = workerPool({
       scheduler,
       worker,
       workerData: { token },
-      journal: fileJournal(path, { id, job: 'import' }),
+      journal: fileJournal(path, { id, job: 'import', replay: 'none' }),
     });
     expect(await saved(pool$)).toEqual(['b']);
   });
 
   it('needs a name for a shared counter, and for data that cannot be hashed', async () => {
     const run = (path: string, workerData: unknown, job?: string) =>
-      saved(workerPool({ scheduler: ['a'], worker, workerData, journal: fileJournal(path, { id, job }) }));
+      saved(
+        workerPool({ scheduler: ['a'], worker, workerData, journal: fileJournal(path, { id, job, replay: 'none' }) }),
+      );
     const counterAt = (value: number) => new Int32Array(new SharedArrayBuffer(4)).fill(value);
     const [unnamed, named] = [newPath(), newPath()];
     await run(unnamed, counterAt(0));
@@ -179,7 +190,7 @@ describe('a job with a journal', () => {
     warnings();
     const [path, tasks$, save] = [newPath(), pullFrom(numbers(100)), (result: unknown) => result];
     function journalOf(version: number) {
-      const journal = fileJournal(path, { id, incremental: true, job: `marked ${version}` });
+      const journal = fileJournal(path, { id, incremental: true, job: `marked ${version}`, replay: 'none' });
       return journal;
     }
     const runAll = async (version: number) =>
@@ -203,7 +214,8 @@ describe('a job with a journal', () => {
       const path = newPath();
       const solve = vi.fn((task: string) => task);
       const options = { worker: inlineWorker(solve), size: 1, onInterrupted() {} };
-      const job = (scheduler: string[]) => workerPool({ ...options, scheduler, journal: fileJournal(path, { id }) });
+      const job = (scheduler: string[]) =>
+        workerPool({ ...options, scheduler, journal: fileJournal(path, { id, replay: 'none' }) });
       const fail = () => Promise.reject(new Error('disk full'));
       await expect(collect(job(['unsaved']).pipe(saveWith(fail)))).rejects.toThrow('disk full');
       solve.mockClear();
@@ -220,7 +232,7 @@ describe('a job with a journal', () => {
   });
 
   it('stops at 1,000 bad neighbours in every run, until the limit is raised', async () => {
-    const [scheduler, journal, deadLetters] = [numbers(1_001), fileJournal(newPath(), { id }), vi.fn()];
+    const [scheduler, journal, deadLetters] = [numbers(1_001), fileJournal(newPath(), { id, replay: 'none' }), vi.fn()];
     const worker = inlineWorker((task: number) => (task < 1_000 ? Promise.reject(new Error('bad row')) : task));
     const stopping$ = workerPool({ scheduler, worker, size: 1, journal, deadLetters });
     await expect(saved(stopping$)).rejects.toThrow(TooManyFailuresError);
@@ -237,7 +249,7 @@ describe('a job with a journal', () => {
     const scheduler = (from: number) => rows.slice(from, from + 100);
     const worker = inlineWorker((task: number) => (task === 1 ? Promise.reject(new Error('bad row')) : task));
     async function run(skipChangedTasks: boolean) {
-      const journal = fileJournal(path, { skipChangedTasks });
+      const journal = fileJournal(path, { skipChangedTasks, replay: 'none' });
       return (await saved(workerPool({ scheduler, worker, journal, deadLetters() {} }))).length;
     }
     expect([await run(false), await run(false), await run(true)]).toEqual([99, 0, 100]);
@@ -246,13 +258,18 @@ describe('a job with a journal', () => {
   it('advances by a whole page in each run, with skipChangedTasks', async () => {
     const [path, rows] = [newPath(), numbers(300)];
     const scheduler = (from: number) => rows.slice(from, from + 100);
-    const job = () => workerPool({ scheduler, worker, journal: fileJournal(path, { skipChangedTasks: true }) });
+    const job = () =>
+      workerPool({ scheduler, worker, journal: fileJournal(path, { skipChangedTasks: true, replay: 'none' }) });
     expect([(await saved(job())).length, (await saved(job())).length]).toEqual([100, 100]);
   });
 
   it('runs a repeated batch once, after distinct', async () => {
     const rows = [...numbers(100), ...numbers(100)].map((id) => ({ id }));
-    const journal = fileJournal(newPath(), { id: (rows: { id: number }[]) => `${rows[0]?.id}`, duplicateIds: 'skip' });
+    const journal = fileJournal(newPath(), {
+      id: (rows: { id: number }[]) => `${rows[0]?.id}`,
+      duplicateIds: 'skip',
+      replay: 'none',
+    });
     const job$ = pullFrom(rows).pipe(
       distinct((row) => row.id),
       batch({ count: 100 }),
@@ -273,7 +290,9 @@ describe('a job with a journal', () => {
         if (result === stopAt) void pool.close();
         return result;
       }
-      const job$ = pullFrom(numbers(100)).pipe(solveWith(pool, { processResult, journal: fileJournal(path, { id }) }));
+      const job$ = pullFrom(numbers(100)).pipe(
+        solveWith(pool, { processResult, journal: fileJournal(path, { id, replay: 'none' }) }),
+      );
       const saved$ = job$.pipe(batch({ count: 1_000 }), saveWith(addToTotal));
       return collect(saved$);
     }
@@ -298,7 +317,7 @@ describe('a job with a journal', () => {
           if (result === stopAt) void later.close();
           return result;
         }
-        const journal = fileJournal(path, { id });
+        const journal = fileJournal(path, { id, replay: 'none' });
         const job$ = workerPool({ scheduler: numbers(100), worker, size: 1, queueCapacity: 2, processResult, journal });
         return collect(
           job$.pipe(
@@ -327,7 +346,7 @@ describe('a job of 300 rows', () => {
   /** Its `run` runs a pipe on the same journal each time. The save fails once it has `limit` rows. */
   function newJob<T>(scheduler: T[]) {
     warnings();
-    const journal = fileJournal<T>(newPath(), { id: (task) => JSON.stringify(task) });
+    const journal = fileJournal<T>(newPath(), { id: (task) => JSON.stringify(task), replay: 'none' });
     const rows = new Set<number>();
     async function run(job: Job<T>, limit = Infinity) {
       async function save(row: number) {
@@ -602,7 +621,7 @@ describe.skipIf(process.platform === 'win32')('after a signal', () => {
           import { drainOnSignals, saveWith, workerPool } from 'rearguard';
           import { fileJournal } from 'rearguard/journal';
           const worker = new URL('./worker.js', import.meta.url);
-          const journal = fileJournal('job.journal', { id: String });
+          const journal = fileJournal('job.journal', { id: String, replay: 'none' });
           const job$ = workerPool({ scheduler: ['a', 'b', 'c'], worker, size: 1, journal, onInterrupted() {} });
           drainOnSignals(job$);
           async function save(row) {
@@ -745,7 +764,7 @@ describe.skipIf(process.platform === 'win32')('the files of a job', () => {
         import { saveWith, workerPool } from 'rearguard';
         import { fileJournal } from 'rearguard/journal';
         const worker = new URL('./tax.worker.js', import.meta.url);
-        const journal = fileJournal('job.journal', { id: String });
+        const journal = fileJournal('job.journal', { id: String, replay: 'none' });
         workerPool({ scheduler: [1], worker, journal }).pipe(saveWith((result) => console.log(result))).subscribe();`,
     });
     function run(lines: string) {

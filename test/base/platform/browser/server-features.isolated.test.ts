@@ -8,7 +8,7 @@ vi.mock('#server', () => ({ SERVER: false }));
 
 describe('a page, whose build lacks the code for journals and brokers,', () => {
   it('refuses a journal', () => {
-    const options = { journal: fileJournal('never-opened.journal') };
+    const options = { journal: fileJournal('never-opened.journal', { replay: 'none' }) };
     expect(() => of(1).pipe(solveWith(inlineWorker(String), options))).toThrow('journal must be omitted in browsers');
   });
 

@@ -155,7 +155,7 @@ export const referenceDiagrams: Record<string, (recorder: MarbleRecorder) => Pro
 
   journal: (recorder) => {
     const path = join(folder(), 'job.journal');
-    const journal = fileJournal(path, { id: String });
+    const journal = fileJournal(path, { id: String, replay: 'none' });
     const worker = recorder.workers(1, { a: 3, b: 3, c: 3, d: 3 });
     const job$ = () => workerPool({ scheduler: [...'abcd'], worker, ...ONE, journal }).pipe(saving());
     const first = watch(recorder.show('first run', job$()));

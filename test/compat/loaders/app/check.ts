@@ -8,7 +8,7 @@ import { lastValueFrom } from 'rxjs';
 async function runWithJournal(tasks: number[]): Promise<unknown[]> {
   const saved: unknown[] = [];
   const worker = pathToFileURL('solver.worker.js');
-  const journal = fileJournal('job.journal', { id: String });
+  const journal = fileJournal('job.journal', { id: String, replay: 'none' });
   const pool$ = workerPool({ worker, scheduler: tasks, size: 1, workerData: { factor: 2 }, journal });
   await lastValueFrom(pool$.pipe(saveWith((result) => void saved.push(result))));
   return saved;

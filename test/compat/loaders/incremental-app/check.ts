@@ -7,7 +7,7 @@ import { lastValueFrom } from 'rxjs';
 async function run(): Promise<unknown[]> {
   const saved: unknown[] = [];
   const worker = pathToFileURL('page.worker.js');
-  const journal = fileJournal('job.journal', { id: String, incremental: true });
+  const journal = fileJournal('job.journal', { id: String, incremental: true, replay: 'none' });
   const pool$ = workerPool({ worker, scheduler: ['a.txt', 'b.txt'], size: 1, journal });
   await lastValueFrom(pool$.pipe(saveWith((result) => void saved.push(result))), { defaultValue: undefined });
   return saved;

@@ -10,7 +10,7 @@ const pool$ = workerPool({
   scheduler: libraries.map((library) => ({ library, input: `${library}.svg`, output: `out/${library}` })),
   size: 1,
   isolation: process.argv[2],
-  journal: fileJournal('job.journal', { id: ({ library }) => library, incremental: true }),
+  journal: fileJournal('job.journal', { id: ({ library }) => library, incremental: true, replay: 'none' }),
 });
 await lastValueFrom(pool$.pipe(saveWith((result) => Object.assign(widths, result))), { defaultValue: undefined });
 console.log(JSON.stringify(widths));

@@ -13,7 +13,7 @@ workerPool({
   worker: new URL('./square.worker.mjs', import.meta.url),
   size: 1,
   ordered: true,
-  journal: fileJournal('job.journal', { id: ({ n }) => String(n), syncInterval: 'always' }),
+  journal: fileJournal('job.journal', { id: ({ n }) => String(n), syncInterval: 'always', replay: 'none' }),
 })
   .pipe(saveWith(print))
   .subscribe();

@@ -1,0 +1,47 @@
+// How an incremental run ends. It forgets the tasks that are gone, but only once it is sure that it has seen the whole job.
+
+import type { CompleteInput } from './absent-tasks.js';
+import type { Steps } from './coroutine.js';
+import { AWAITED, FAILED } from './earlier-outcomes.js';
+import type { JournalRun } from './run.js';
+
+/** Even a tiny job may lose this many results from one run to the next. */
+const USUAL_LOSS = 10;
+
+/** @throws JournalError: the input has completed, but may be only a part of the job. */
+export function refusePartialInput(run: JournalRun, { end, hasGaps }: CompleteInput): void {
+  // The command reports those itself.
+  if (run.settings.hasInvalidLines?.()) return;
+  // That is how a failed export or a wrong folder looks.
+  if (end === 0) {
+    throw run.error('the input is empty, so incremental has forgotten nothing. If no task is left, delete the journal');
+  }
+  if (hasGaps) {
+    throw run.error('some tasks had no valid id or were dropped, so incremental has forgotten nothing. Mend the input');
+  }
+  run.hasWholeInput = true;
+}
+
+/**
+ * Called when every task of the whole input has an outcome. Deletes those of the tasks that are gone.
+ *
+ * @throws JournalError: too few tasks have succeeded, as after half an upload or in an outage.
+ */
+export function* forgetAbsentTasks(run: JournalRun): Steps {
+  const { earlier, journal, settings } = run;
+  const resultCount = (yield* run.countSuccesses()) - earlier.count(AWAITED, FAILED);
+  const { resultCount: lastCount = 0 } = journal.meta('job');
+  const hasShrunk = lastCount - resultCount > Math.max(USUAL_LOSS, lastCount / 3);
+  if (hasShrunk && !settings.allowShrink) {
+    throw run.error(
+      `${resultCount} tasks have a result, but ${lastCount} had one after the last complete run, so incremental has ` +
+        'forgotten nothing. Check the input and the failed tasks. If so few are right, set allowShrink ' +
+        '(--allow-shrink) for one run',
+    );
+  }
+  journal.noteInJob({ resultCount });
+  const absent = [...earlier.seqs(AWAITED)];
+  yield* run.forgetInSteps(absent);
+  settings.onForget?.(absent.length);
+  yield* journal.releaseFreePages();
+}
