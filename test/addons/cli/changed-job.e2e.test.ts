@@ -187,8 +187,12 @@ describe('a resumed run with --output', () => {
     const rerun = `${resume} --id id --outcomes`;
     const script = `${rerun} broken; echo $?; ${rerun} first; echo $?`;
     const { stdout, read } = await shell(script, { ...job, broken: orders({ a: 1, b: 'lost', c: 3 }) });
-    expect(stdout).toBe('1\n0\n');
-    expect(read('out').match(/(?<="result":")\w+|"error"/g)).toEqual(['a2', 'c6', 'b4']);
+    expect(stdout).toBe('3\n0\n');
+    expect(
+      read('out')
+        .match(/(?<="result":")\w+|"error"/g)
+        ?.sort(),
+    ).toEqual(['a2', 'b4', 'c6']);
   });
 });
 

@@ -29,7 +29,7 @@ describe('rearguard run on other formats than lines of JSON', () => {
     const flags = '--format csv --encoding utf-16le --delimiter : --skip-lines 1';
     const input = Buffer.from('\ufefftitle\r\nid:n\r\né:1\r\nshort', 'utf16le');
     expect(await runCommand(run(flags), input, folderWith({}))).toMatchObject({
-      code: 1,
+      code: 3,
       stdout: '"é"\n',
       stderr: 'rearguard run: stdin:4: RangeError: the header has 2 fields, but the row has 1\n',
     });
@@ -52,7 +52,7 @@ describe('rearguard run on other formats than lines of JSON', () => {
         'b.json': '[{"id":3},{"id":-4}]',
       },
     );
-    expect(stdout).toBe('"1"\n3\n1\n');
+    expect(stdout).toBe('"1"\n3\n3\n');
     expect(stderr).toMatch(/a\.csv:4: RangeError.*\n.*a\.csv:6: .*negative.*\n.*b\.json, element 2: .*negative/);
     expect(JSON.parse(`[${read('dead').trim().replaceAll('\n', ',')}]`)).toMatchObject([
       { at: 'a.csv:4', input: '"short\nrow"' },

@@ -23,7 +23,7 @@ describe.each(['>> out', '--output out'])('an outage in a run with a journal and
       `DOWN_FROM=11 ${resume}; echo $?; cp dead stopped; ${resume} 2> log; echo $?`,
       { 'worker.mjs': worker, tasks: numbers(count) },
     );
-    expect(stdout).toBe('1\n1\n');
+    expect(stdout).toBe('1\n3\n');
     expect(stderr).toMatch(new RegExp(`${limit} tasks in a row have failed.*--max-failures-in-a-row.*unavailable`));
     expect(tasksOf(read('stopped'))).toContain(11);
     expect(sorted(read('out'))).toBe(goodRows(count));

@@ -1,4 +1,13 @@
-import { cpSync, readFileSync, writeFileSync } from 'node:fs';
+import {
+  chmodSync,
+  cpSync,
+  readFileSync,
+  readlinkSync,
+  renameSync,
+  statSync,
+  symlinkSync,
+  writeFileSync,
+} from 'node:fs';
 import { join } from 'node:path';
 import { fileURLToPath } from 'node:url';
 import { expect, it } from 'vitest';
@@ -17,13 +26,19 @@ it.each(FORMATS)('the command lists the failures of format %i, and resumes with 
   const read = (name: string): Buffer => readFileSync(join(home, name));
   const [journal, dead] = [read('command.journal'), read('command.dead')];
 
+  renameSync(join(home, 'command.output'), join(home, 'target'));
+  symlinkSync('target', join(home, 'command.output'));
+  chmodSync(join(home, 'target'), 0o640);
+
   const listed = await runCommand(['journal', 'command.journal', '--failed'], '', home);
   expect(listed).toMatchObject({ code: 0, stdout: '{"name":"failing"}\n' });
   expect(read('command.journal').equals(journal)).toBe(true);
 
   const { code, stderr } = await runCommand(COMMAND.args, '', home);
-  expect({ code, ran: stderr.match(/^running .*/gm) }).toEqual({ code: 1, ran: ['running stuck'] });
+  expect({ code, ran: stderr.match(/^running .*/gm) }).toEqual({ code: 3, ran: ['running stuck'] });
   expect(stderr).not.toContain('REARGUARD_');
   expect(String(read('command.output'))).toBe(`${COMMAND.output.join('\n')}\n`);
+  expect(readlinkSync(join(home, 'command.output'))).toBe('target');
+  expect(statSync(join(home, 'target')).mode & 0o777).toBe(0o640);
   expect(String(read('command.dead'))).toBe(String(dead));
 });

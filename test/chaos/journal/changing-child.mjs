@@ -8,9 +8,10 @@ import { numberOf } from './job.mjs';
 
 const job = JSON.parse(process.env.CRASH_JOB);
 const { size, isolation, ordered, syncInterval } = job;
-const replay = job.consumer === 'replay' ? 'results' : undefined;
+const replays = job.consumer === 'replay';
+const replay = replays ? 'results' : 'none';
 // A job that replays its results writes its whole output in each run.
-const taken = openSync(job.taken, replay ? 'w' : 'a');
+const taken = openSync(job.taken, replays ? 'w' : 'a');
 const lines = readFileSync(job.tasks, 'utf8').trim().split('\n');
 
 /** Saves slowly, so that kills leave unsaved results, whose tasks then change. */
@@ -25,8 +26,8 @@ await workerPool({
   size,
   isolation,
   ordered,
-  journal: fileJournal(job.journal, { id: ({ id }) => id, incremental: true, replay, syncInterval }),
+  journal: fileJournal(job.journal, { id: ({ id }) => id, incremental: true, allowShrink: true, replay, syncInterval }),
   deadLetters() {},
 })
-  .pipe(saveWith(save, { concurrency: replay ? 1 : job.saves }))
+  .pipe(saveWith(save, { concurrency: replays ? 1 : job.saves }))
   .forEach(() => {});

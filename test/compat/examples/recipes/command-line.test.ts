@@ -9,7 +9,7 @@ const guide = readFileSync(join(ROOT, 'docs/guides/cli.md'), 'utf8');
 test('the first example prints the results and the failure that the guide shows', async () => {
   const home = newProject(join(ROOT, 'examples/cli'));
   const { code, stdout, stderr } = await start('sh', ['first.sh'], home, { PATH: withCommand().PATH as string }).ended;
-  expect(code).toBe(1);
+  expect(code).toBe(3);
   for (const printed of [stdout, stderr]) expect(guide).toContain(`text\n${printed}\`\`\``);
 });
 
@@ -45,9 +45,9 @@ test('rerunning the command solves only the remaining tasks', async () => {
   // The reader of the guide has the files of the previous example.
   await start('sh', ['again.sh'], home, { PATH: withCommand().PATH as string }).ended;
   const again = () => start('sh', ['journal.sh'], home, { PATH: withCommand().PATH as string }).ended;
-  expect(await again()).toMatchObject({ code: 1, stderr: expect.stringContaining('a negative amount') });
+  expect(await again()).toMatchObject({ code: 3, stderr: expect.stringContaining('a negative amount') });
   const results = readFileSync(join(home, 'taxed.ndjson'), 'utf8');
   expect(results.split('\n')).toHaveLength(3);
-  expect(await again()).toMatchObject({ code: 1, stderr: expect.stringContaining('a negative amount') });
+  expect(await again()).toMatchObject({ code: 3, stderr: expect.stringContaining('a negative amount') });
   expect(readFileSync(join(home, 'taxed.ndjson'), 'utf8')).toBe(results);
 });
