@@ -493,8 +493,8 @@ describe.skipIf(process.platform === 'win32')('the command with a journal', () =
     const { run } = newJob();
     expect(await run('--resume --fail-fast', [-1])).toMatchObject(failed('negative'));
     expect(await run('--resume --fail-fast', [-1])).toMatchObject(failed('negative'));
-    expect(await run('--resume', [-1, 2])).toMatchObject({ code: 1, stdout: '2\n' });
-    expect(await run('--resume --fail-fast', [-1, 2, 3])).toMatchObject({ code: 1, stdout: '3\n' });
+    expect(await run('--resume', [-1, 2])).toMatchObject({ code: 3, stdout: '2\n' });
+    expect(await run('--resume --fail-fast', [-1, 2, 3])).toMatchObject({ code: 3, stdout: '3\n' });
   });
 });
 

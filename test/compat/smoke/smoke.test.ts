@@ -104,7 +104,7 @@ describe('the command', () => {
     write('tasks', lines([task]));
     write('dead', 'from an earlier run\n');
     expect(await node(...RUN, 'tasks', '--dead', 'dead')).toMatchObject({
-      code: 1,
+      code: 3,
       stderr: expect.stringContaining('RangeError: 7 is out of range (square.worker.mjs:7:'),
     });
     expect(JSON.parse(read('dead'))).toMatchObject({ task });
