@@ -43,5 +43,5 @@ export function* forgetAbsentTasks(run: JournalRun): Steps {
   const absent = [...earlier.seqs(AWAITED)];
   yield* run.forgetInSteps(absent);
   settings.onForget?.(absent.length);
-  yield* journal.releaseFreePages();
+  yield* journal.compact(resultCount);
 }

@@ -43,7 +43,7 @@ describe.each([false, true])('with ordered: %s', (ordered) => {
     const { build } = newBuild({ ordered, journal: { replay: 'results' } });
     await build('a1 b1 c1 dx ex');
     const { ran, results, letters, error } = await build('b2 ex a1');
-    expect([ran, letters, error]).toMatchObject([['b2'], [{ task: 'ex' }], undefined]);
+    expect([ran, letters, error]).toMatchObject([['b2', 'ex'], [{ task: 'ex' }], undefined]);
     expect(ordered ? results : results.sort().reverse()).toEqual(['b2', 'a1']);
   });
 
@@ -55,11 +55,11 @@ describe.each([false, true])('with ordered: %s', (ordered) => {
   });
 });
 
-it('runs a failed task again only if it has changed, or with retryFailed', async () => {
+it('tries the failed tasks again in each run, and forgets those that are gone', async () => {
   const { build, stored } = newBuild();
-  await build('ax bx cx dx');
-  expect(await build('ax b1 cx dx')).toEqual({ ...SKIPPED, ran: ['b1'], results: ['b1'] });
-  expect(await build('ax b1 cx', { journal: { retryFailed: true } })).toMatchObject({ ran: ['ax', 'cx'] });
+  await build('a1 b1 c1 d1', { solve: (task) => (task === 'a1' ? task : Promise.reject(new Error('down'))) });
+  expect(await build('a1 b1 cx')).toMatchObject({ ran: ['b1', 'cx'], results: ['b1'], letters: [{ task: 'cx' }] });
+  expect(await build('a1 b1 cx')).toMatchObject({ ran: ['cx'], results: [], letters: [{ task: 'cx' }] });
   expect(stored()).toBe('abc');
 });
 
@@ -140,7 +140,7 @@ describe('another version of the job', () => {
     const { build, stored } = newBuild();
     await build('a1 bx c1', before);
     expect(await build('a1 bx', after)).toMatchObject({ ran: ['a1', 'bx'], results: ['a1'], error: undefined });
-    expect([stored(), await build('a1 bx', after)]).toEqual(['ab', SKIPPED]);
+    expect([stored(), (await build('a1 bx', after)).ran]).toEqual(['ab', ['bx']]);
     expect(warned).toEqual([
       [expect.stringContaining(`because ${reason}`), expect.objectContaining({ code: 'REARGUARD_JOURNAL_EMPTIED' })],
     ]);

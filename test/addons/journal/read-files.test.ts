@@ -78,7 +78,7 @@ describe('a file that a task names', () => {
     await run();
     write({ 'pages/c.txt': 'c' });
     rmSync(at('pages/a.txt'));
-    expect([await run(), await run(), failed]).toEqual([['c old 1 1'], [], ['c.txt', 'a.txt']]);
+    expect([await run(), await run(), failed]).toEqual([['c old 1 1'], [], ['c.txt', 'a.txt', 'a.txt']]);
   });
 
   it('replays the other results, in the order of the tasks', async () => {

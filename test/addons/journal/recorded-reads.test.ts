@@ -79,20 +79,6 @@ it('still runs the task of a changed file if the run after the change has failed
   expect(await build(PAGES)).toEqual(['B old']);
 });
 
-it('runs a task in each run that ends its worker, which then cannot say what it has read', async () => {
-  const solver = `(page) => {
-    if (read(page) === 'a') throw new Error('bad');
-    return read(page) === 'b' ? process.exit(1) : read(page);
-  }`;
-  const { build, write } = incrementalProject({ ...SITE, 'worker.mjs': workerOf(solver) });
-  const failed: unknown[] = [];
-  const run = (page: string) => build([page], { deadLetters: ({ task }) => void failed.push(task) });
-  for (const page of ['a.txt', 'a.txt', 'b.txt', 'b.txt']) await run(page);
-  expect(failed).toEqual(['a.txt', 'b.txt', 'b.txt']);
-  write({ 'b.txt': 'mended' });
-  expect([await run('b.txt'), await run('b.txt')]).toEqual([['mended'], []]);
-});
-
 it('runs a task again that has timed out', async () => {
   const solver = "(page) => (read(page) === 'a' ? new Promise(() => {}) : read(page))";
   const { build, write } = incrementalProject({ ...SITE, 'worker.mjs': workerOf(solver) });

@@ -1,0 +1,122 @@
+// An incremental run with far fewer results than the last one: half an upload, or an outage.
+import { statSync } from 'node:fs';
+import { crc32 } from 'node:zlib';
+import { fileJournal } from 'rearguard/journal';
+import { describe, expect, it } from 'vitest';
+import { type JobOptions, job, sql, type Task } from '../../support/journaled.js';
+import { warnings } from '../../support/warnings.js';
+
+const range = (count: number, from = 0): number[] => Array.from({ length: count }, (_, at) => from + at);
+const refusal = (now: number, before: number) => ({
+  name: 'JournalError',
+  message: expect.stringMatching(new RegExp(`${now} tasks have a result, but ${before} had.*allowShrink`)),
+});
+const down = (): Promise<never> => Promise.reject(new Error('down'));
+
+function nightly(defaults: JobOptions = {}) {
+  const { run, path } = job({ id: String, batchSize: 64, ...defaults });
+  const night = (scheduler: Task[], { journal, ...options }: JobOptions = {}) =>
+    run({ scheduler, ...options, journal: { incremental: true, ...defaults.journal, ...journal } });
+  const successes = () => sql(path, "SELECT count(*) FROM outcomes WHERE status = 'done'")[0]?.[0];
+  return { night, successes, path };
+}
+
+describe.each(['none', 'results'] as const)('with replay: %s', (replay) => {
+  it.each([
+    [60, 40],
+    [15, 5],
+  ])('%i results may become %i, but no fewer', async (before, fewest) => {
+    const { night, successes } = nightly({ journal: { replay } });
+    await night(range(before));
+    expect((await night(range(fewest - 1))).error).toMatchObject(refusal(fewest - 1, before));
+    expect(successes()).toBe(before);
+    expect(await night(range(fewest))).toMatchObject({ ran: [], error: undefined });
+    expect(successes()).toBe(fewest);
+  });
+
+  it('an outage of new tasks fails the run, which keeps the old ones', async () => {
+    const { night, successes } = nightly({ journal: { replay } });
+    await night(range(60));
+    const { error, letters } = await night(range(60, 100), { solve: down });
+    expect([error, letters.length, successes()]).toMatchObject([refusal(0, 60), 60, 60]);
+    expect((await night(range(60, 100))).error).toBeUndefined();
+    expect(successes()).toBe(60);
+  });
+});
+
+it('does not count repeated ids that are skipped', async () => {
+  const { night } = nightly({ journal: { duplicateIds: 'skip' } });
+  await night(range(60));
+  expect((await night([...range(30), ...range(30)])).error).toMatchObject(refusal(30, 60));
+});
+
+it('keeps the count through a new version, refusals, a kill and force', async () => {
+  warnings();
+  const { night } = nightly();
+  await night(range(60), { workerData: 1 });
+  await night(range(60), { workerData: 2, killAfter: 1, batchSize: 1 });
+  expect((await night(range(30), { workerData: 3 })).error).toMatchObject(refusal(30, 60));
+  expect((await night(range(30), { workerData: 3, journal: { force: true } })).error).toMatchObject(refusal(30, 60));
+});
+
+it('takes the count from the rows of a journal that has none, before it empties that', async () => {
+  warnings();
+  const { night, path } = nightly();
+  await night(range(60), { workerData: 1 });
+  const [[text]] = sql(path, "SELECT json_remove(value, '$.resultCount') FROM meta WHERE key = 'job'") as [[string]];
+  sql(path, `UPDATE meta SET value = '${text}', checksum = ${crc32(`job\n${text}`)} WHERE key = 'job'`);
+  expect((await night(range(30), { workerData: 2 })).error).toMatchObject(refusal(30, 60));
+});
+
+it('has no count until a run is complete', async () => {
+  const { night } = nightly({ batchSize: 1 });
+  await night(range(60), { killAfter: 50 });
+  expect((await night(range(5))).error).toBeUndefined();
+});
+
+it('forgets nothing if a failure ends the run after the input has completed', async () => {
+  const { night, successes } = nightly();
+  await night(range(5));
+  expect((await night([0, 9], { solve: down, deadLetters: undefined })).error).toMatchObject({ name: 'TaskError' });
+  expect(successes()).toBe(5);
+});
+
+it('stops at the limit for an outage, although it retries failures', async () => {
+  const { night } = nightly({ solve: down });
+  await night(range(999));
+  expect((await night(range(1_500))).error).toMatchObject({ name: 'TooManyFailuresError' });
+});
+
+describe('allowShrink', () => {
+  const journal = { allowShrink: true };
+
+  it('accepts the loss once, and still runs what has changed', async () => {
+    warnings();
+    const { night, successes } = nightly();
+    await night(range(60), { workerData: 1 });
+    expect(await night(range(2), { workerData: 2, journal })).toMatchObject({ ran: [0, 1], error: undefined });
+    expect([(await night(range(2), { workerData: 2 })).error, successes()]).toEqual([undefined, 2]);
+  });
+
+  it('never accepts an empty input', async () => {
+    const { night, successes } = nightly();
+    await night(range(60));
+    expect(String((await night([], { journal })).error)).toContain('the input is empty');
+    expect(successes()).toBe(60);
+  });
+
+  it('needs incremental', () => {
+    const create = () => fileJournal('job.journal', { id: String, replay: 'none', allowShrink: true });
+    expect(create).toThrow(expect.objectContaining({ name: 'OptionError', option: 'allowShrink' }));
+  });
+});
+
+it('gives the space of forgotten tasks back, and still finds the others', async () => {
+  const { night, path } = nightly({ solve: (task) => `${task}`.repeat(50) });
+  await night(range(20_000));
+  const { size } = statSync(path);
+  await night(range(100), { journal: { allowShrink: true } });
+  expect(statSync(path).size).toBeLessThan(size / 20);
+  expect(sql(path, 'SELECT count(*) FROM ids WHERE seq NOT IN (SELECT seq FROM outcomes)')).toEqual([[0]]);
+  expect(await night(range(101))).toMatchObject({ ran: [100], error: undefined });
+});
