@@ -6,16 +6,19 @@ import { createPool, fromDemand, type Pool, type PoolOptions, type Scheduler, so
 import { fileJournal } from 'rearguard/journal';
 import { inlineWorker } from 'rearguard/testing';
 import { from, Subject, switchMap, take } from 'rxjs';
-import { beforeEach, expect, it, onTestFinished, vi } from 'vitest';
+import { beforeEach, describe, expect, it, onTestFinished, vi } from 'vitest';
 import { folder, saving } from '../support/journaled.js';
 import { all } from '../support/pools.js';
 import { solveOn } from '../support/solve-on.js';
 
-const warnOnce = vi.hoisted(() => vi.fn<(code: string, message: () => string) => void>());
-vi.mock('../../src/base/platform/node/warnings.js', () => ({ warnOnce, warn: vi.fn() }));
-beforeEach(() => void warnOnce.mockClear());
+const warn = vi.hoisted(() => vi.fn<(code: string, message: string) => void>());
+vi.mock('../../src/base/platform/node/warnings.js', () => ({
+  warn,
+  warnOnce: (code: string, message: () => string) => warn(code, message()),
+}));
+beforeEach(() => void warn.mockClear());
 
-const codes = (): string[] => warnOnce.mock.calls.map(([code]) => code);
+const codes = (): string[] => warn.mock.calls.map(([code]) => code);
 const WARNED = ['REARGUARD_TASK_MODIFIED'];
 
 /** Its worker is slower than any of the schedulers, and gets one task at a time, so tasks wait. */
@@ -27,6 +30,8 @@ function open(options?: PoolOptions): Pool<unknown, unknown> {
   onTestFinished(() => pool.close());
   return pool;
 }
+
+const runOn = (pool: Pool<unknown, unknown>) => (task: unknown) => pool.run(task);
 
 /** Submits `count` tasks, which are these objects in rotation. */
 function* reused<T>(objects: T[], change: (object: T, n: number) => unknown, count = 40): Generator<T> {
@@ -76,7 +81,59 @@ it.each<[string, () => Scheduler<unknown>]>([
 ])('warns once if a queued task is mutated: %s', async (_, make) => {
   await all(solveOn(open(), make()));
   expect(codes()).toEqual(WARNED);
-  expect(warnOnce.mock.calls[0]?.[1]()).toContain('Submit a deep copy');
+  expect(warn.mock.calls[0]?.[1]).toContain('Submit a deep copy');
+});
+
+function* blocks(): Generator<{ at: number; bytes: Uint8Array }> {
+  let at = 0;
+  for (const bytes of views()) yield { at: at++, bytes };
+}
+function* withCache(): Generator<{ id: number; cache: number[] }> {
+  for (const cache of reused<number[]>([[]], (list, n) => list.unshift(n))) yield { id: cache.length, cache };
+}
+
+describe.each<[string, (tasks: Iterable<unknown>) => Promise<unknown>]>([
+  ['a job', (tasks) => all(solveOn(open(), tasks))],
+  ['calls', (tasks) => Promise.all(Array.from(tasks, runOn(open())))],
+])('the warning for %s', (_, solve) => {
+  it.each<[string, () => Iterable<unknown>]>([
+    ['a Buffer', () => reused([Buffer.alloc(65_536)], (bytes, n) => bytes.fill(n))],
+    ['an ArrayBuffer', () => reused([new ArrayBuffer(8)], (buffer, n) => new Uint8Array(buffer).fill(n))],
+    ['views of one buffer', views],
+    ['a buffer in a record', blocks],
+    ['an array', () => reused<object[]>([[]], (batch, id) => batch.splice(0, 1, { id }))],
+  ])('sets the exit code if a task is refilled: %s', async (_, make) => {
+    await solve(make());
+    expect([process.exitCode, codes()]).toEqual([1, WARNED]);
+    expect(warn.mock.calls[0]?.[1]).toMatch(/^Rearguard has set the exit code to 1/);
+  });
+
+  it('sets the exit code for a refill that follows another change', async () => {
+    function* tasks(): Generator<unknown> {
+      yield* withCache();
+      yield* views();
+    }
+    await solve(tasks());
+    expect(process.exitCode).toBe(1);
+  });
+
+  it.each<[string, () => Iterable<unknown>]>([
+    ['a cache that records share', withCache],
+    ['a cache that lists of arguments share', () => withCache().map(({ id, cache }) => [id, cache])],
+    ['an object beside an unchanged buffer', () => withCache().map((task) => ({ ...task, bytes: Buffer.alloc(8) }))],
+    ['an array that only grows', () => reused<number[]>([[]], (list, n) => list.push(n))],
+  ])('leaves the exit code if the change may be harmless: %s', async (_, make) => {
+    await solve(make());
+    expect([process.exitCode, codes()]).toEqual([undefined, WARNED]);
+  });
+});
+
+it('a buffer may be transferred, or refilled after its result', async () => {
+  const pool = open();
+  const owned = Array.from({ length: 40 }, (_, n) => Uint8Array.of(n));
+  await Promise.all(owned.map((bytes) => pool.run(bytes, { transferList: [bytes.buffer] })));
+  for (const block of blocks()) await pool.run(block);
+  expect([process.exitCode, codes()]).toEqual([undefined, []]);
 });
 
 // On a busy machine, each of so few tasks may be sent before the next is pulled. A pause makes them wait.
@@ -87,7 +144,7 @@ it.each([
 ])('warns on the first resubmission: %s', async (_, make) => {
   const pool = open({ queueCapacity: 4 });
   pool.pause();
-  warnOnce.mockImplementationOnce(() => queueMicrotask(() => pool.resume()));
+  warn.mockImplementationOnce(() => queueMicrotask(() => pool.resume()));
   await all(solveOn(pool, make()));
   expect(codes()).toEqual(WARNED);
 });
@@ -126,8 +183,9 @@ it('there is no warning in production', async () => {
   onTestFinished(() => void vi.unstubAllEnvs());
   const pool = open();
   await all(solveOn(pool, rows()));
+  await all(solveOn(pool, views()));
   await Promise.all(Array.from(shallowCopies(), (row) => pool.run(row)));
-  expect(codes()).toEqual([]);
+  expect([process.exitCode, codes()]).toEqual([undefined, []]);
 });
 
 it('there is no warning for a record of primitives that is passed to run(), because it is copied', async () => {
