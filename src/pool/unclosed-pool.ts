@@ -41,7 +41,8 @@ export function stopAtExit(engine: PoolEngine): void {
       const { deferredError } = shutdown.state;
       if (deferredError && workers.all.length === 0) {
         watch.unsubscribe();
-        // Nobody awaits this rejection, so it ends the process like any uncaught error.
+        // Nobody awaits this rejection, so it ends the process like any uncaught error. A listener may only log it.
+        signals?.markFailed();
         void Promise.reject(deferredError.error);
         return;
       }

@@ -44,9 +44,13 @@ it("eleven unclosed pools all run teardown, without Node's warning of too many l
   expect(await run('many pools')).toEqual({ code: 0, stdout: '', stderr: '', rows: upTo(11) });
 });
 
-it('a teardown that fails at the exit fails the program', async () => {
+it.each([
+  ['failing teardown', 1],
+  ['logs rejections', 1],
+  ['logs rejections and has an exit code', 7],
+])('a teardown that fails at the exit fails the program: %s', async (name, code) => {
   const stderr = expect.stringMatching(/TeardownError: .*EISDIR/);
-  expect(await run('failing teardown')).toMatchObject({ code: 1, stderr });
+  expect(await run(name)).toMatchObject({ code, stderr });
 });
 
 it('an inline worker runs its teardown before the program exits', async () => {

@@ -15,14 +15,16 @@ export function receivedSignal(): string | undefined {
   return received;
 }
 
-/** Warns of a loss that the program gets no error for, and sets the exit code to 1, unless it has another. */
-export function warnAndFail(code: string, message: string): void {
-  if (process.exitCode) {
-    warn(code, message);
-    return;
-  }
+/** See `Signals.markFailed`. */
+export function markFailed(): void {
+  if (process.exitCode) return;
   // If there was a signal, the program has taken it back, and this exit code must not revive it.
   received = undefined;
   process.exitCode = 1;
-  warn(code, `Rearguard has set the exit code to 1. ${message}`);
+}
+
+/** Warns of a loss that the program gets no error for, and sets the exit code to 1, unless it has another. */
+export function warnAndFail(code: string, message: string): void {
+  warn(code, process.exitCode ? message : `Rearguard has set the exit code to 1. ${message}`);
+  markFailed();
 }
