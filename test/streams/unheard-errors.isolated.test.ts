@@ -191,6 +191,21 @@ describe('a report that cannot be written at the end', () => {
   });
 });
 
+describe('terminate() of a subscribed workerPool', () => {
+  it.each([
+    ['sets the exit code if a teardown fails', unflushed, 1, [setsExitCode('REARGUARD_UNREPORTED_ERROR')]],
+    ['is otherwise quiet', echo, undefined, []],
+  ])('%s', async (_, worker, exitCode, expected) => {
+    const warned = warnings();
+    const job$ = workerPool({ scheduler: NEVER.pipe(startWith(1)), worker, ...SMALL });
+    const run = collect(job$);
+    await pass(100);
+    await settle(job$.terminate());
+    expect(run.ending).toMatchObject({ name: 'AbortError' });
+    expect([process.exitCode, warned]).toEqual([exitCode, expected]);
+  });
+});
+
 describe('the failed teardown of a createPool', () => {
   async function usedPool() {
     const pool = createPool(unflushed, SMALL);
@@ -214,12 +229,20 @@ describe('the failed teardown of a createPool', () => {
     expect([process.exitCode, warned]).toEqual([1, [setsExitCode('REARGUARD_UNREPORTED_ERROR')]]);
   });
 
-  it('sets no exit code if terminate() has failed a call', async () => {
+  it('sets the exit code if terminate() has failed a job', async () => {
+    const { pool, warned } = await usedPool();
+    const run = collect(NEVER.pipe(solveWith(pool)));
+    await settle(pool.terminate());
+    expect(run.ending).toMatchObject({ name: 'AbortError' });
+    expect([process.exitCode, warned]).toEqual([1, [setsExitCode('REARGUARD_UNREPORTED_ERROR')]]);
+  });
+
+  it('sets the exit code if terminate() has failed a call', async () => {
     const { pool } = await usedPool();
     const call = pool.run(2).catch(identity);
     await pass(1);
     await settle(pool.terminate());
-    expect([await call, process.exitCode]).toMatchObject([{ name: 'AbortError' }, undefined]);
+    expect([await call, process.exitCode]).toMatchObject([{ name: 'AbortError' }, 1]);
   });
 
   it.each([
