@@ -119,7 +119,7 @@ function connectWorkers(engine: PoolEngine): void {
     for (const listener of listeners.all) listener.workerLost?.(id, loss);
     if (SERVER && loss.isUnfinished) {
       shutdown.recordTeardownError(`worker ${id} ${loss.reason}`);
-    } else if (workers.isStopping && !loss.isRejection && !dispatcher.runsAbandoned(id)) {
+    } else if (workers.isStopping && !loss.mayHideLoss && !dispatcher.runsAbandoned(id)) {
       // A loss while the workers stop is a failed teardown, unless the worker still ran an abandoned task: one that had
       // timed out or was cancelled. Such a task may be the cause of the loss, and has been reported already.
       shutdown.recordTeardownError(`worker ${id} ${loss.reason} before it had stopped`, loss.cause);

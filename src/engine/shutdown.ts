@@ -153,11 +153,11 @@ export class Shutdown {
     this.defer('REARGUARD_TEARDOWN_FAILED', new TeardownError(message, { cause }));
   }
 
-  /** Records that a worker has crashed with an unhandled rejection, with which no task has failed. */
+  /** Records that a worker has crashed with an unhandled rejection or file error, with which no task has failed. */
   recordRejection(id: WorkerId, cause: unknown): void {
     const message =
-      `worker ${id} had an unhandled rejection (${describeThrown(cause)}), so a finished task may have left work ` +
-      'undone: look for a missing await';
+      `worker ${id} had an unhandled rejection or file error (${describeThrown(cause)}), so a finished task may have ` +
+      'left work undone: look for a missing await';
     this.defer('REARGUARD_WORKER_CRASHED', new UnhandledRejectionError(message, { cause }));
   }
 
@@ -233,7 +233,7 @@ interface ShutdownState {
   readonly cancellation: Ending;
   /** Why the pool has failed. */
   readonly failure: Ending;
-  /** The first error of a worker that no task has failed with: a failed cleanup, or an unhandled rejection. */
+  /** The first error of a worker that no task has failed with: a failed cleanup, or one of `recordRejection`. */
   readonly deferredError: Ending;
 }
 

@@ -99,7 +99,7 @@ describe.each(['thread', 'process'] as const)('a %s that stops gracefully', (iso
   it('makes close reject if a write fails after the stop', async () => {
     const pool = await poolAfter({ do: 'compressAndFail', path: newPath(), bytes });
     await expect(pool.close()).rejects.toMatchObject({
-      name: 'TeardownError',
+      name: 'UnhandledRejectionError',
       message: expect.stringContaining('ENOENT'),
     });
   });

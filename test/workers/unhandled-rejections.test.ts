@@ -1,4 +1,6 @@
-// A rejection that nothing awaits may stand for lost work, so it fails the pool at its end.
+// A rejection that nothing awaits, or an uncaught file error, may stand for lost work, so it fails the pool at its end.
+import { once } from 'node:events';
+import { type AddressInfo, createServer } from 'node:net';
 import { join } from 'node:path';
 import { createPool, type Pool, type PoolObservable, UnhandledRejectionError, workerPool } from 'rearguard';
 import { describe, expect, it, onTestFinished } from 'vitest';
@@ -52,6 +54,45 @@ describe.each(['thread', 'process'] as const)('an unhandled rejection in a %s', 
       ],
     ]);
     await expect(pool.close()).rejects.toMatchObject({ name: 'UnhandledRejectionError', cause: 'not saved' });
+  });
+});
+
+describe.each(['thread', 'process'] as const)('an uncaught error in a %s', (isolation) => {
+  it.each([
+    ['a file stream', 'stream', { code: 'ENOENT' }],
+    ['a file callback that wraps it', 'writeAndWrap', { cause: { code: 'ENOENT' } }],
+  ])('fails the job after the later tasks, if it is that of %s', async (_, action, cause) => {
+    warnings();
+    async function* scheduler() {
+      yield { ...failingWrite(), do: action };
+      await lost(1, job$);
+      yield { do: 'echo', value: 'later' };
+    }
+    const job$: PoolObservable<unknown> = workerPool({ scheduler: scheduler(), worker, isolation, size: 1 });
+    const { results, failure } = await report(job$);
+    expect(results).toEqual(['written', 'later']);
+    expect(failure?.error).toMatchObject({ name: 'UnhandledRejectionError', cause });
+  });
+
+  it("fails the job if it is that of the last task's file stream", async () => {
+    warnings();
+    const scheduler = [{ ...failingWrite(), do: 'stream' }];
+    const { results, failure } = await report(workerPool({ scheduler, worker, isolation, size: 1 }));
+    expect(results).toEqual(['written']);
+    expect(failure?.error).toMatchObject({ name: 'UnhandledRejectionError', cause: { code: 'ENOENT' } });
+  });
+
+  it('only warns if it is that of an idle socket', async () => {
+    const warned = warnings();
+    await using server = createServer().listen(0, '127.0.0.1');
+    await once(server, 'listening');
+    const pool = open(isolation);
+    const { port } = server.address() as AddressInfo;
+    const [[socket]] = await Promise.all([once(server, 'connection'), pool.run({ do: 'connect', port })]);
+    socket.resetAndDestroy();
+    await lost(1, pool);
+    await pool.close();
+    expect(warned).toEqual([[expect.stringMatching(/No task has failed.*ECONNRESET/), expect.anything()]]);
   });
 });
 

@@ -86,7 +86,7 @@ export function startThread(source: ThreadSpec, { name }: ThreadOptions, events:
     const notice = noticeOf(data);
     // The script has loaded if it sends a notice of this library or, as a threads.js worker, announces its functions.
     if (notice || isExposeMessage(data)) loading.abort();
-    if (notice?.type === 'died') events.error(decodeError(notice.error), notice.isRejection);
+    if (notice?.type === 'died') events.error(decodeError(notice.error), notice.mayHideLoss);
     if (notice?.type === 'died' || notice?.type === 'closed') exit(notice.running);
     else events.message(data);
   });

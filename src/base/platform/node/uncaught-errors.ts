@@ -22,6 +22,17 @@ function isFailedPromise(error: unknown, origin: string): boolean {
 }
 
 /**
+ * Whether a call of `node:fs` has failed, or is the `cause`. The message of such an error begins with its code, and
+ * that of a socket's error with its system call.
+ */
+function isFileError(error: Error): boolean {
+  return [error, error.cause].some((each) => {
+    const { syscall, code, message } = Object(each);
+    return syscall !== undefined && message.startsWith(code);
+  });
+}
+
+/**
  * Lets a worker that has stopped survive a timer that uses what `teardown` has closed. A failed promise or system call
  * still ends it, because that may be a write.
  */
@@ -73,7 +84,9 @@ export function reportFatalErrors(post: (notice: Envelope) => void, remote?: 'an
       (isMainThread ||
         tryOr(() => hasTooManyCauses(thrown)) ||
         (hasDeepProperty && !process.hasUncaughtExceptionCaptureCallback()));
-    post({ rearguard: { type: 'died', error: encoded, isFatal, isRejection: isFailedPromise(error, origin) } });
+    // A file stream that nobody watches hides a failed write, just as a promise that nobody awaits does.
+    const mayHideLoss = isFailedPromise(error, origin) || tryOr(() => isFileError(error));
+    post({ rearguard: { type: 'died', error: encoded, isFatal, mayHideLoss } });
     if (isFatal) process.exit(1);
   });
 }
