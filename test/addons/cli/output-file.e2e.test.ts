@@ -57,9 +57,9 @@ describe.each([
   });
 
   it('stays after --fail-fast at an invalid last line', async () => {
-    const script = `${run} first; ${run} cut --fail-fast; echo $?`;
-    const { stdout, read } = await shell(script, { ...job, cut: `${numbers(4)}{` });
-    expect([stdout, read('out')]).toEqual(['1\n', job.first]);
+    const script = `${run} first; echo old > out; ${run} cut --fail-fast; echo $?`;
+    const { stdout, read } = await shell(script, { ...job, cut: `${job.first}{` });
+    expect([stdout, read('out')]).toEqual(['1\n', 'old\n']);
   });
 
   it('is replaced by a run that reaches its end with failed tasks', async () => {
