@@ -12,12 +12,18 @@ export const GROUPS = {
   ],
   Tooling: ['guides/bundling.md', 'guides/browsers.md', 'guides/testing.md', 'guides/cli.md'],
   Production: ['guides/monitoring.md', 'guides/checkpointing.md', 'guides/distributed.md', 'guides/nats.md'],
-  Recipes: ['recipes/batch-job.md', 'recipes/csv-to-database.md', 'recipes/etl.md', 'recipes/http-server.md'],
+  Recipes: [
+    'recipes/batch-job.md',
+    'recipes/nightly-job.md',
+    'recipes/csv-to-database.md',
+    'recipes/etl.md',
+    'recipes/http-server.md',
+  ],
   Examples: ['../examples/README.md'],
   /** See `reference-order.mjs`. */
   Reference: [],
   'Limits and errors': ['guarantees.md', 'platforms.md', 'errors.md'],
-  'Other libraries': ['libraries.md', 'migration.md', 'comparison.md', '../bench/RESULTS.md'],
+  'Other libraries': ['migration.md', 'comparison.md', '../bench/RESULTS.md'],
   Project: ['../CHANGELOG.md', '../SECURITY.md', '../CONTRIBUTING.md'],
   Internals: ['architecture.md'],
 };

@@ -1,0 +1,118 @@
+// The recipe of the nightly job, as a program and as a line for cron, through good and bad nights.
+import { once } from 'node:events';
+import { chmodSync, cpSync, mkdirSync, readFileSync, symlinkSync, writeFileSync } from 'node:fs';
+import { createServer } from 'node:http';
+import type { AddressInfo } from 'node:net';
+import { join } from 'node:path';
+import { DatabaseSync } from 'node:sqlite';
+import { describe, expect, onTestFinished, test } from 'vitest';
+import { withCommand } from '../../../support/command.js';
+import { newProject, ROOT, type Running, start, temporaryFolder } from '../../../support/programs.js';
+
+const RECIPES = join(ROOT, 'examples/recipes');
+
+/** Maps each id to a house number, which the geocoder returns as the latitude. */
+type Customers = Record<string, number>;
+
+const customers = (count: number, houseOf = (at: number) => at): Customers =>
+  Object.fromEntries(Array.from({ length: count }, (_, at) => [`c${at}`, houseOf(at)]));
+const fileOf = (rows: Customers): string =>
+  Object.entries(rows)
+    .map(([id, house]) => `${JSON.stringify({ id, address: `${house} Mill Lane & Co` })}\n`)
+    .join('');
+
+async function startGeocoder() {
+  const geocoder = { url: '', asked: 0, answers: (_count: number): boolean => true };
+  const server = createServer((request, response) => {
+    const address = new URL(request.url as string, geocoder.url).searchParams.get('address') as string;
+    response.statusCode = geocoder.answers(++geocoder.asked) ? 200 : 503;
+    response.end(JSON.stringify({ latitude: Number.parseInt(address, 10), longitude: 0 }));
+  });
+  await once(server.listen(0, '127.0.0.1'), 'listening');
+  onTestFinished(() => void server.close().closeAllConnections());
+  geocoder.url = `http://127.0.0.1:${(server.address() as AddressInfo).port}/search`;
+  return geocoder;
+}
+
+/** Returns a home folder with the project `shop`, as the line for cron expects it. */
+function newHome(): string {
+  const home = temporaryFolder();
+  const modules = join(home, 'shop/node_modules');
+  cpSync(RECIPES, join(home, 'shop'), { recursive: true });
+  writeFileSync(join(home, 'shop/package.json'), '{ "type": "module" }');
+  mkdirSync(join(modules, '.bin'), { recursive: true });
+  symlinkSync(ROOT, join(modules, 'rearguard'));
+  const command = join(modules, '.bin/rearguard');
+  writeFileSync(command, '#!/bin/sh\nexec node node_modules/rearguard/dist/node/cli/rearguard.js "$@"\n');
+  chmodSync(command, 0o755);
+  return home;
+}
+
+const CRON_COMMAND = readFileSync(join(RECIPES, 'nightly.cron'), 'utf8').replace('0 3 * * * ', '');
+
+describe.each([
+  { form: 'the program', line: 'cd ~/shop && node sync-table.ts', shortOutage: 1 },
+  { form: 'the line for cron', line: CRON_COMMAND, shortOutage: 3 },
+])('$form', ({ line, shortOutage }) => {
+  test('keeps the table in step on good nights, and leaves it alone on bad ones', async () => {
+    const home = newHome();
+    const geocoder = await startGeocoder();
+    let running: Running;
+
+    async function night(text: string, answers: typeof geocoder.answers = () => true, command = line) {
+      writeFileSync(join(home, 'shop/customers.ndjson'), text);
+      Object.assign(geocoder, { asked: 0, answers });
+      running = start('sh', ['-c', command], home, { HOME: home, GEOCODER_URL: geocoder.url }, { detached: true });
+      const { code } = await running.ended;
+      using db = new DatabaseSync(join(home, 'shop/shop.db'), { timeout: 5_000 });
+      const rows = db.prepare('SELECT id, latitude FROM places').all();
+      return { code, asked: geocoder.asked, table: Object.fromEntries(rows.map(Object.values)) };
+    }
+
+    const first = customers(60);
+    expect(await night(fileOf(first)), 'the first night').toEqual({ code: 0, asked: 60, table: first });
+
+    const { c7: _removed, ...edited } = { ...first, c1: 101, new: 5 } as Customers;
+    expect(await night(fileOf(edited)), 'edits').toEqual({ code: 0, asked: 2, table: edited });
+    const fromWindows = `\uFEFF${fileOf(edited).replaceAll('\n', '\r\n')}`;
+    expect(await night(fromWindows), 'no change').toEqual({ code: 0, asked: 0, table: edited });
+
+    const mended = { ...edited, c2: 102, c3: 103 };
+    expect(await night(fileOf(mended), () => false), 'an outage').toMatchObject({ code: shortOutage, table: edited });
+    expect(await night(fileOf(mended)), 'after the outage').toEqual({ code: 0, asked: 2, table: mended });
+
+    const half = Object.fromEntries(Object.entries(mended).slice(0, 30));
+    for (const cut of [fileOf(half), fileOf(mended).slice(0, -10)]) {
+      expect(await night(cut), 'a cut file').toEqual({ code: 1, asked: 0, table: mended });
+    }
+    expect(await night(fileOf(mended)), 'after the cuts').toEqual({ code: 0, asked: 0, table: mended });
+
+    const moved = customers(60, (at) => 1_000 + at);
+    const killsAtForty = (count: number): boolean => {
+      // The negative pid addresses the shell's process group, which has the job too.
+      if (count === 40) process.kill(-(running.child.pid as number), 'SIGKILL');
+      return true;
+    };
+    const killed = await night(fileOf(moved), killsAtForty);
+    expect([killed.code === 0, killed.table], 'a kill').toEqual([false, mended]);
+    const resumed = await night(fileOf(moved));
+    expect(resumed, 'after the kill').toMatchObject({ code: 0, table: moved });
+    expect(resumed.asked).toBeLessThan(60);
+
+    const few = customers(5, (at) => 1_000 + at);
+    const allowing = line.replace(/sync-table\.ts|--incremental/, '$& --allow-shrink');
+    expect(await night(fileOf(few), undefined, allowing), 'a real loss').toEqual({ code: 0, asked: 0, table: few });
+  });
+});
+
+test('the program has fewer than 40 lines', () => {
+  expect(readFileSync(join(RECIPES, 'sync-table.ts'), 'utf8').split('\n').length).toBeLessThan(40);
+});
+
+test("the README's incremental runs say what their comments do", async () => {
+  const home = newProject(join(ROOT, 'examples/cli'));
+  const comments = readFileSync(join(home, 'incremental.sh'), 'utf8').match(/(?<=# ).*/g) as string[];
+  const { code, stderr } = await start('sh', ['incremental.sh'], home, { PATH: withCommand().PATH as string }).ended;
+  expect([code, stderr]).toEqual([0, comments.map((comment) => `rearguard run: ${comment}\n`).join('')]);
+  expect(readFileSync(join(home, 'taxed.ndjson'), 'utf8').trimEnd().split('\n')).toHaveLength(3);
+});
