@@ -1,6 +1,7 @@
 // A scheduler in a dedicated thread, as the main thread sees it. `fromProcess` uses the same source.
 //
 // The scheduler is the only task of an ordinary worker: its tasks are streamed results, and a request is credit.
+// Its data is `workerData`, and `base/protocol/result-policy.ts` holds the few differences from a solver.
 //
 //   starting ── the scheduler has started ──► ready ── its end, close() or drain() ──► leaving ── thread ends ──► stopped
 //
