@@ -35,7 +35,7 @@ export function* forgetAbsentTasks(run: JournalRun): Steps {
   if (hasShrunk && !settings.allowShrink) {
     throw run.error(
       `${resultCount} tasks have a result, but ${lastCount} had one after the last complete run, so incremental has ` +
-        'forgotten nothing. Check the input and the failed tasks. If so few are right, set allowShrink ' +
+        'forgotten nothing. Check the input and the failed tasks. If that is intended, set allowShrink ' +
         '(--allow-shrink) for one run',
     );
   }

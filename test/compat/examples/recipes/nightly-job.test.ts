@@ -38,12 +38,12 @@ async function startGeocoder() {
 function newHome(): string {
   const home = temporaryFolder();
   const modules = join(home, 'shop/node_modules');
-  cpSync(RECIPES, join(home, 'shop'), { recursive: true });
+  cpSync(RECIPES, join(home, 'shop/recipes'), { recursive: true });
   writeFileSync(join(home, 'shop/package.json'), '{ "type": "module" }');
   mkdirSync(join(modules, '.bin'), { recursive: true });
   symlinkSync(ROOT, join(modules, 'rearguard'));
   const command = join(modules, '.bin/rearguard');
-  writeFileSync(command, '#!/bin/sh\nexec node node_modules/rearguard/dist/node/cli/rearguard.js "$@"\n');
+  writeFileSync(command, '#!/bin/sh\nexec node ../node_modules/rearguard/dist/node/cli/rearguard.js "$@"\n');
   chmodSync(command, 0o755);
   return home;
 }
@@ -51,7 +51,7 @@ function newHome(): string {
 const CRON_COMMAND = readFileSync(join(RECIPES, 'nightly.cron'), 'utf8').replace('0 3 * * * ', '');
 
 describe.each([
-  { form: 'the program', line: 'cd ~/shop && node sync-table.ts', shortOutage: 1 },
+  { form: 'the program', line: 'cd ~/shop/recipes && node sync-table.ts', shortOutage: 1 },
   { form: 'the line for cron', line: CRON_COMMAND, shortOutage: 3 },
 ])('$form', ({ line, shortOutage }) => {
   test('keeps the table in step on good nights, and leaves it alone on bad ones', async () => {
@@ -60,11 +60,11 @@ describe.each([
     let running: Running;
 
     async function night(text: string, answers: typeof geocoder.answers = () => true, command = line) {
-      writeFileSync(join(home, 'shop/customers.ndjson'), text);
+      writeFileSync(join(home, 'shop/recipes/customers.ndjson'), text);
       Object.assign(geocoder, { asked: 0, answers });
       running = start('sh', ['-c', command], home, { HOME: home, GEOCODER_URL: geocoder.url }, { detached: true });
       const { code } = await running.ended;
-      using db = new DatabaseSync(join(home, 'shop/shop.db'), { timeout: 5_000 });
+      using db = new DatabaseSync(join(home, 'shop/recipes/shop.db'), { timeout: 5_000 });
       const rows = db.prepare('SELECT id, latitude FROM places').all();
       return { code, asked: geocoder.asked, table: Object.fromEntries(rows.map(Object.values)) };
     }
