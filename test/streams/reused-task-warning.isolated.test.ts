@@ -89,7 +89,7 @@ function* blocks(): Generator<{ at: number; bytes: Uint8Array }> {
   for (const bytes of views()) yield { at: at++, bytes };
 }
 function* withCache(): Generator<{ id: number; cache: number[] }> {
-  for (const cache of reused<number[]>([[]], (list, n) => list.unshift(n))) yield { id: cache.length, cache };
+  for (const cache of reused<number[]>([[]], (list, n) => list.push(n))) yield { id: cache.length, cache };
 }
 
 describe.each<[string, (tasks: Iterable<unknown>) => Promise<unknown>]>([
@@ -102,6 +102,16 @@ describe.each<[string, (tasks: Iterable<unknown>) => Promise<unknown>]>([
     ['views of one buffer', views],
     ['a buffer in a record', blocks],
     ['an array', () => reused<object[]>([[]], (batch, id) => batch.splice(0, 1, { id }))],
+    [
+      'an array in a record',
+      function* () {
+        const rows: number[] = [];
+        for (let id = 0; id < 50; id++) {
+          rows.splice(0, 1, id);
+          yield { id, rows };
+        }
+      },
+    ],
   ])('sets the exit code if a task is refilled: %s', async (_, make) => {
     await solve(make());
     expect([process.exitCode, codes()]).toEqual([1, WARNED]);
