@@ -38,6 +38,11 @@ const FROM_WORKING_FOLDER = `.${sep}`;
 
 const topFolderOf = (path: string): string | undefined => path.split(sep)[1];
 
+const keyOf = ({ path, name, kind, hash }: FileRow): string => [path, name, kind, hash].join('\0');
+
+const namesAny = (task: unknown, names: ReadonlySet<string>): boolean =>
+  stringsOf(task).some((text) => names.has(text) || names.has(tailOf(text)));
+
 /** The files that the outcomes of one journal depend on, during one run. */
 export class Dependencies {
   /** Stored paths start from this file, so that they follow a project to another folder. */
@@ -49,6 +54,13 @@ export class Dependencies {
   private readonly outdated: [FileRow, FileRow?][] = [];
   /** The strings by which a task names a file that has changed, and all tails of such files. */
   private readonly changedNames = new Set<string>();
+  /**
+   * The rows of named files that are gone, by `keyOf`. They and the outcomes of their tasks stay until the run is
+   * complete, because the input may be only a part of the job, and the files may come back.
+   */
+  private readonly missing = new Map<string, FileRow>();
+  /** Like `changedNames`, for those files. */
+  private readonly missingNames = new Set<string>();
   /** The files that have changed while their task ran in an earlier run. */
   private readonly touched = new Map<string, 'created' | 'rewritten'>();
   /** The files that workers have written in this run, for tasks that do not name them. */
@@ -79,6 +91,7 @@ export class Dependencies {
     if (reason) {
       this.outdated.length = 0;
       this.changedNames.clear();
+      this.missing.clear();
     }
     return reason;
   }
@@ -88,20 +101,26 @@ export class Dependencies {
   }
 
   namesChangedFile(task: unknown): boolean {
-    return stringsOf(task).some((text) => this.changedNames.has(text) || this.changedNames.has(tailOf(text)));
+    return namesAny(task, this.changedNames);
   }
 
   /**
-   * Whether a file that a task names has changed after `check`, as when the scheduler or an earlier pool has written it.
-   * Its old row stays, because other tasks may have been skipped with it.
+   * Whether a file that a task names was missing at `check`, or has changed after it, as when the scheduler or an earlier
+   * pool has written it. Its old row stays, because other tasks may have been skipped with it.
    */
   hasChangedSinceCheck(task: unknown): boolean {
     if (!this.hasNamedFiles) return false;
+    if (this.missingNames.size > 0 && namesAny(task, this.missingNames)) return true;
     const rows = stringsOf(task).flatMap((text) => (text ? this.table.named(text) : []));
     return rows.some((row) => {
       const { kind } = row;
       return kind !== 'created' && kind !== 'rewritten' && fingerprintOf(this.pathOf(row), kind, row).hash !== row.hash;
     });
+  }
+
+  /** Makes the rows of missing files outdated. Call it once each task that names one has run again, or is forgotten. */
+  dismissMissingFiles(): void {
+    for (const row of this.missing.values()) this.outdated.push([row]);
   }
 
   get hasOutdatedRows(): boolean {
@@ -151,8 +170,10 @@ export class Dependencies {
       const use = kind === 'module' ? 'loaded' : 'read';
       return `the worker has ${use} ${relative(this.workingFolder, path) || '.'}, which has changed`;
     }
-    this.outdated.push([row]);
-    for (const each of [name, ...tailsOf(path)]) this.changedNames.add(each);
+    const isMissing = kind !== 'rewritten' && !statusOf(path);
+    if (isMissing) this.missing.set(keyOf(row), row);
+    else this.outdated.push([row]);
+    for (const each of [name, ...tailsOf(path)]) (isMissing ? this.missingNames : this.changedNames).add(each);
     return undefined;
   }
 
@@ -173,6 +194,8 @@ export class Dependencies {
     const isFixed = name === absolute || (use === 'module' && topFolderOf(absolute) !== topFolderOf(this.worker));
     const movable = isRelative ? fromWorkingFolder : fromWorker;
     const row = { path: isFixed ? absolute : movable(), name, kind: use, hash, stamp };
+    // The file has come back during the run, so its row is in use again.
+    if (this.missing.size > 0) this.missing.delete(keyOf(row));
     if (use === 'rewritten') this.storeRewritten(row);
     else this.table.add(row);
   }

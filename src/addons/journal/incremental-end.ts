@@ -28,7 +28,7 @@ export function refusePartialInput(run: JournalRun, { end, hasGaps }: CompleteIn
  * @throws JournalError: too few tasks have succeeded, as after half an upload or in an outage.
  */
 export function* forgetAbsentTasks(run: JournalRun): Steps {
-  const { earlier, journal, settings } = run;
+  const { earlier, journal, settings, dependencies } = run;
   const resultCount = (yield* run.countSuccesses()) - earlier.count(AWAITED, FAILED);
   const { resultCount: lastCount = 0 } = journal.meta('job');
   const hasShrunk = lastCount - resultCount > Math.max(USUAL_LOSS, lastCount / 3);
@@ -43,5 +43,9 @@ export function* forgetAbsentTasks(run: JournalRun): Steps {
   const absent = [...earlier.seqs(AWAITED)];
   yield* run.forgetInSteps(absent);
   settings.onForget?.(absent.length);
+  if (dependencies) {
+    dependencies.dismissMissingFiles();
+    yield* run.updateFiles(dependencies);
+  }
   yield* journal.compact(resultCount);
 }

@@ -4,6 +4,7 @@ import { join } from 'node:path';
 import { pathToFileURL } from 'node:url';
 import { describe, expect, it } from 'vitest';
 import { allRunAgain, incrementalProject, workerOf } from '../../support/incremental-project.js';
+import { sql } from '../../support/journaled.js';
 import { temporaryFolder } from '../../support/programs.js';
 
 const PAGES = ['a.txt', 'b.txt'];
@@ -79,6 +80,35 @@ describe('a file that a task names', () => {
     write({ 'pages/c.txt': 'c' });
     rmSync(at('pages/a.txt'));
     expect([await run(), await run(), failed]).toEqual([['c old 1 1'], [], ['c.txt', 'a.txt', 'a.txt']]);
+  });
+
+  it('keeps the results of files that a refused run has missed', async () => {
+    const names = Array.from({ length: 30 }, (_, at) => `${at}.txt`);
+    const files = Object.fromEntries(names.map((name) => [`pages/${name}`, name]));
+    const { build, write, at, path } = incrementalProject({ ...SITE, ...files });
+    const removeMost = () => names.slice(5).map((name) => rmSync(at(`pages/${name}`)));
+    await build(names);
+    removeMost();
+    await expect(build(names.slice(0, 5))).rejects.toThrow('forgotten nothing');
+    write({ ...files, 'pages/29.txt': 'edited' });
+    expect(await build(names)).toEqual(['edited old 1 1']);
+
+    removeMost();
+    await build(names.slice(0, 5), { journal: { allowShrink: true } });
+    expect(sql(path, "SELECT count(DISTINCT name) FROM files WHERE name != ''")).toEqual([[5]]);
+  });
+
+  it('follows a file that is missing at the start of each run, and comes back unchanged once', async () => {
+    const { build, write, at } = incrementalProject(SITE);
+    function* downloading(text: string) {
+      write({ 'pages/a.txt': text });
+      yield 'a.txt';
+    }
+    await build(downloading('a'));
+    rmSync(at('pages/a.txt'));
+    await build(downloading('a'));
+    rmSync(at('pages/a.txt'));
+    expect(await build(downloading('A'))).toEqual(['A old 1 1']);
   });
 
   it('replays the other results, in the order of the tasks', async () => {

@@ -3,7 +3,7 @@ import { join } from 'node:path';
 import { solveWith, workerPool } from 'rearguard';
 import { fileJournal } from 'rearguard/journal';
 import { inlineWorker } from 'rearguard/testing';
-import { count, lastValueFrom, type Observable, tap } from 'rxjs';
+import { count, lastValueFrom, type Observable, ReplaySubject, tap } from 'rxjs';
 import { describe, expect, it } from 'vitest';
 import { folder } from '../../support/journaled.js';
 import { warnings } from '../../support/warnings.js';
@@ -66,8 +66,22 @@ describe.each([{}, { incremental: true }])('a replay with %o', (journalOptions) 
       // A first run owes no stored result.
       expect(await run(drained, 10)).toBeLessThan(5_000);
       expect(await run(drained)).toBe(5_000);
-      await expect(run(drained, 10)).rejects.toMatchObject({ name: 'PoolClosedError' });
+      const message = expect.stringContaining('job.journal had more results to emit');
+      await expect(run(drained, 10)).rejects.toMatchObject({ name: 'PoolClosedError', message });
       expect(await run(drained)).toBe(5_000);
     },
   );
+});
+
+it('lets drain() end an incremental job that listens to a Subject, although a task is gone', async () => {
+  const journal = fileJournal(join(folder(), 'job.journal'), { id: String, replay: 'results', incremental: true });
+  function watch(tasks: number[]): Promise<number> {
+    const tasks$ = new ReplaySubject<number>();
+    for (const task of tasks) tasks$.next(task);
+    const pool$ = workerPool({ scheduler: tasks$, worker, size: 1, journal });
+    let seen = 0;
+    const stop = () => ++seen === tasks.length && pool$.drain();
+    return lastValueFrom(pool$.pipe(tap(stop), count()));
+  }
+  expect([await watch([1, 2, 3]), await watch([1, 2])]).toEqual([3, 2]);
 });

@@ -68,6 +68,13 @@ it('takes the count from the rows of a journal that has none, before it empties 
   expect((await night(range(30), { workerData: 2 })).error).toMatchObject(refusal(30, 60));
 });
 
+it('counts the results that a run without incremental has added', async () => {
+  const { night } = nightly();
+  await night(range(20));
+  await night(range(300), { journal: { incremental: false } });
+  expect((await night(range(100))).error).toMatchObject(refusal(100, 300));
+});
+
 it('has no count until a run is complete', async () => {
   const { night } = nightly({ batchSize: 1 });
   await night(range(60), { killAfter: 50 });
