@@ -2,14 +2,12 @@
 import { fileURLToPath } from 'node:url';
 import { browser } from './browser/index.mjs';
 import { calls } from './calls/index.mjs';
-import { growth } from './growth/index.mjs';
-import { PUBLISHED_LOADS } from './growth/loads.mjs';
-import { http } from './http/index.mjs';
+import { distributed } from './distributed/index.mjs';
 import { jobs } from './jobs/index.mjs';
 import { loop } from './loop/index.mjs';
-import { memory } from './memory/index.mjs';
+import { network } from './network/index.mjs';
+import { pipeline } from './pipeline/index.mjs';
 import { processes } from './processes/index.mjs';
-import { segments } from './segments/index.mjs';
 import { nameFilter, parse } from './support/options.mjs';
 import { tables } from './tables.mjs';
 
@@ -18,7 +16,6 @@ const CALLS =
 const POOLS = 'rearguard,piscina,tinypool';
 const OPTIONS = {
   tables: { type: 'string' },
-  before: { type: 'string' },
   rounds: { type: 'string' },
   scale: { type: 'string' },
 };
@@ -29,20 +26,19 @@ const toArgs = (options) =>
   Object.entries(options).flatMap(([name, value]) => (value === undefined ? [] : [`--${name}=${value}`]));
 
 export async function update(args) {
-  const { tables: selection, before, ...common } = parse(args, OPTIONS);
+  const { tables: selection, ...common } = parse(args, OPTIONS);
   const benchmarks = [
-    { name: 'browser', measure: browser },
-    { name: 'loop', measure: loop },
-    { name: 'http', measure: http, options: { before } },
-    { name: 'growth', measure: growth, options: { loads: PUBLISHED_LOADS.map(({ name }) => name).join() } },
-    { name: 'processes', measure: processes },
-    { name: 'memory', measure: memory },
-    { name: 'segments', measure: segments },
-    { name: 'calls', measure: calls, options: { loads: CALLS, only: POOLS } },
-    { name: 'jobs', measure: jobs, options: { only: `${POOLS},rearguard-msgpackr` } },
+    { name: 'loop', measure: loop, options: common },
+    { name: 'jobs', measure: jobs, options: { ...common, only: `${POOLS},rearguard-msgpackr` } },
+    { name: 'calls', measure: calls, options: { ...common, loads: CALLS, only: POOLS } },
+    { name: 'network', measure: network, options: common },
+    { name: 'distributed', measure: distributed, options: common },
+    { name: 'pipeline', measure: pipeline },
+    { name: 'processes', measure: processes, options: common },
+    { name: 'browser', measure: browser, options: common },
   ];
   for (const { name, measure, options } of benchmarks.filter(nameFilter('tables', selection, benchmarks)))
-    await measure(toArgs({ ...common, ...options, save: saved(name) }));
+    await measure(toArgs({ ...options, save: saved(name) }));
   if (process.exitCode) console.error('A measurement failed, so the tables were left unchanged.');
   else tables();
 }

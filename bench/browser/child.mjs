@@ -4,7 +4,7 @@ import { LOADS } from './loads.mjs';
 import { serveSite } from './site.mjs';
 
 const [load, pool, scale] = process.argv.slice(2);
-const options = { scale: Number(scale), concurrency: Number(process.env.BENCH_CONCURRENCY ?? 1) };
+const options = { scale: Number(scale) };
 
 const site = await serveSite(
   pool,
@@ -20,7 +20,7 @@ try {
   const measured = await page.evaluate('run()');
   const mainMs = (await page.mainThreadCpuMs()) - cpuBefore;
   console.log(JSON.stringify({ ...measured, mainMs, ...(load === 'start' && site.sizes()) }));
-  await page.evaluate(`(await import('/loads.js')).callRoll(${JSON.stringify(options)})`);
+  await page.evaluate(`(await import('/loads.js')).callRoll()`);
 } finally {
   await chromium.close();
   site.close();

@@ -1,4 +1,4 @@
-// A web page with rearguard, Comlink or the Pool of threads.js. Each measurement runs in a new instance of Chromium.
+// A web page with rearguard or Comlink. Each measurement runs in a new instance of Chromium.
 import { execFileSync } from 'node:child_process';
 import { findBrowser, withoutBrowser } from '../../test/support/browsers.mjs';
 import { compare } from '../support/compare.mjs';

@@ -1,19 +1,11 @@
 // The loads, which `page/loads.mjs` implements. `data` is a file of vega-datasets.
 const contestant = (name) => ({ name, label: name, pool: name });
 const contestants = ['rearguard', 'comlink'].map(contestant);
-const withThreads = [...contestants, contestant('threads.js')];
-const tuned = {
-  name: 'threads.js-8',
-  label: 'threads.js, concurrency 8',
-  pool: 'threads.js',
-  env: { BENCH_CONCURRENCY: '8' },
-};
 
 export const LOADS = [
-  { name: 'start', title: 'Load the bundle and get the first result', contestants: withThreads },
-  { name: 'photos', title: 'Transfer six `ImageData` of 12 megapixels', contestants: withThreads },
-  { name: 'tiny', title: 'Stream 3,000 tiny tasks', contestants: [...withThreads, tuned] },
-  // The pool of threads.js does not finish this load within the time limit.
+  { name: 'start', title: 'Load the bundle and get the first result', contestants },
+  { name: 'photos', title: 'Transfer six `ImageData` of 12 megapixels', contestants },
+  { name: 'tiny', title: 'Stream 3,000 tiny tasks', contestants },
   { name: 'many', title: 'Stream 30,000 tiny tasks', contestants },
   { name: 'table', title: 'Search a table of 3,200 rows', data: 'movies.json', contestants },
   { name: 'series', title: 'Smooth an array of 200,000 numbers', data: 'flights-200k.json', contestants },

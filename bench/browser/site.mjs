@@ -15,10 +15,9 @@ const inPageFolder = (file) => fileURLToPath(new URL(`./page/${file}`, import.me
 
 /** Bundles the page and the worker of a pool for production, and serves them from memory. */
 export async function serveSite(pool, load) {
-  const name = basename(pool, '.js');
   const [page, worker, harness] = await Promise.all([
-    bundle({ pool: inPageFolder(`${name}.mjs`) }, { external: ['rxjs'], splitting: true }),
-    bundle({ worker: inPageFolder(`${name}.worker.mjs`) }, load.data && withDataSolver(load)),
+    bundle({ pool: inPageFolder(`${pool}.mjs`) }, { external: ['rxjs'], splitting: true }),
+    bundle({ worker: inPageFolder(`${pool}.worker.mjs`) }, load.data && withDataSolver(load)),
     bundle({ loads: inPageFolder('loads.mjs'), rxjs: 'rxjs' }),
   ]);
   const scripts = [...page, ...worker, ...harness];

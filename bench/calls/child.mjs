@@ -2,7 +2,7 @@
 import { execFileSync, spawn as spawnProcess } from 'node:child_process';
 import { setTimeout as sleep } from 'node:timers/promises';
 // Every pool starts with RxJS loaded, as it is in an application that would choose Rearguard.
-import { count, lastValueFrom, NEVER } from 'rxjs';
+import { count, lastValueFrom } from 'rxjs';
 import { report, settle, startClocks } from '../support/measurement.mjs';
 import { callsOn, rollCall } from '../support/roll-call.mjs';
 import { LOADS } from './loads.mjs';
@@ -13,17 +13,15 @@ const SIZE = 2;
 const [loadName, poolName, scale] = process.argv.slice(2);
 const load = LOADS.find(({ name }) => name === loadName);
 const { callers, callsPerCaller, warmUp = 0, pauseMs, values, task, transferList, contestants } = load;
-const { idleStreams = 0, options } = contestants.find(({ pool }) => pool === poolName);
-const isRearguard = poolName === 'rearguard' || idleStreams > 0 || options !== undefined;
+const { options } = contestants.find(({ pool }) => pool === poolName);
+const isRearguard = poolName === 'rearguard' || options !== undefined;
 
 const loadRearguard = () => import(`${process.env.BENCH_BUILD ?? '../..'}/dist/node/index.js`);
 
 async function startPool() {
   if (isRearguard) {
-    const { createPool, solveWith } = await loadRearguard();
-    const pool = createPool(new URL('./rearguard.worker.mjs', import.meta.url), { size: SIZE, rate: options?.rate });
-    for (let i = 0; i < idleStreams; i++) NEVER.pipe(solveWith(pool)).subscribe();
-    return pool;
+    const { createPool } = await loadRearguard();
+    return createPool(new URL('./rearguard.worker.mjs', import.meta.url), { size: SIZE, rate: options?.rate });
   }
   if (poolName === 'threads.js') return spawnThreads();
   const { default: Pool } = await import(poolName);

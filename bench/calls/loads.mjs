@@ -51,16 +51,6 @@ export const LOADS = [
     contestants: pools,
   },
   {
-    name: 'idle',
-    title: 'One call at a time, with idle streams',
-    callers: 1,
-    callsPerCaller: 20_000,
-    contestants: [
-      { name: 'rearguard', label: 'no idle streams', pool: 'rearguard' },
-      { name: 'idle-streams', label: '10,000 idle streams', pool: 'idle-streams', idleStreams: 10_000 },
-    ],
-  },
-  {
     name: 'limits',
     title: 'A stream with `key` or `rate`',
     values: 100_000,

@@ -1,3 +1,3 @@
-import solve from './sleep.worker.mjs';
+import solve from './echo.worker.mjs';
 
-export default async (job) => solve(job.data.ms);
+export default async (job) => solve(job.data.task);

@@ -1,4 +1,4 @@
-// `consume` runs in each consumer process, and returns a `run` for `rollCall`.
+// `consume` runs in the consumer's process, and returns a `run` for `rollCall`.
 // `connect` runs in the caller, and its `solve` resolves when all tasks are done.
 import { setTimeout as pause } from 'node:timers/promises';
 import { count, lastValueFrom } from 'rxjs';
@@ -13,7 +13,7 @@ const POLL_MS = 20;
 const BULK_SIZE = 1_000;
 
 async function startPool(size) {
-  const pool = createPool(new URL('./sleep.worker.mjs', import.meta.url), { size });
+  const pool = createPool(new URL('./echo.worker.mjs', import.meta.url), { size });
   await pool.waitUntilReady();
   return pool;
 }
@@ -81,7 +81,7 @@ export const SYSTEMS = {
       return {
         async solve(tasks) {
           for (let at = 0; at < tasks.length; at += BULK_SIZE)
-            await queue.addBulk(tasks.slice(at, at + BULK_SIZE).map((ms) => ({ name, data: { ms } })));
+            await queue.addBulk(tasks.slice(at, at + BULK_SIZE).map((task) => ({ name, data: { task } })));
           while ((await queue.getJobCountByTypes('waiting', 'active')) > 0) await pause(POLL_MS);
           if ((await queue.getFailedCount()) > 0) throw new Error('jobs have failed');
         },

@@ -1,15 +1,12 @@
-// Prints how rearguard and other pools handle faults, and how fast rearguard detects them. The first table also goes into docs/comparison.md.
-//   npm run bench -- faults [--json] [--runs 20] [--only rearguard,piscina]
+// Prints how rearguard and other pools handle faults, and writes the tables into docs/comparison.md.
+//   npm run bench -- faults [--json] [--only rearguard,piscina]
 // Each pair of a pool and a fault runs in its own process. With `--only`, the comparison stays unchanged.
-// A latency runs from a timestamp that the worker writes just before the fault, until the task's outcome is reported or
-// `quorum$` shows the worker as lost. A configured timeout is subtracted. `--runs` is the number of samples of each.
 import { existsSync } from 'node:fs';
 import { parseArgs } from 'node:util';
 import { note } from '../support/progress.mjs';
 import { FAULTS } from './behaviours.mjs';
-import { LATENCIES, latency } from './latencies.mjs';
 import { measureCell } from './measure-cell.mjs';
-import { printLatencies, printTable } from './print.mjs';
+import { printTable } from './print.mjs';
 import { writeTable } from './write-table.mjs';
 
 const LABELS = { threads: 'threads.js' };
@@ -27,10 +24,8 @@ const ROWS = [
 export async function faults(args) {
   const { values } = parseArgs({
     args,
-    options: { json: { type: 'boolean' }, runs: { type: 'string', default: '20' }, only: { type: 'string' } },
+    options: { json: { type: 'boolean' }, only: { type: 'string' } },
   });
-  const runs = Number(values.runs);
-  if (!Number.isSafeInteger(runs) || runs < 1) return fail(`--runs must be a positive integer: got ${values.runs}`);
   const only = values.only?.split(',');
   const rows = ROWS.filter(({ peer }) => only?.includes(peer) ?? true);
   const missing = rows.some(
@@ -47,16 +42,10 @@ export async function faults(args) {
     }
     table.push({ ...row, cells });
   }
-  const latencies = [];
-  for (const which of rows.some(({ peer }) => peer === 'rearguard') ? LATENCIES : []) {
-    note(which.what);
-    latencies.push(await latency(which, runs));
-  }
   note('');
   if (only === undefined) writeTable(table);
-  if (values.json) return console.log(JSON.stringify({ node: process.version, table, latencies }, null, 2));
+  if (values.json) return console.log(JSON.stringify({ node: process.version, table }, null, 2));
   printTable(table);
-  if (latencies.length > 0) printLatencies(latencies);
 }
 
 function fail(reason) {

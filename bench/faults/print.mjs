@@ -28,25 +28,3 @@ function describe({ verdict, error, died, bystanders, ms }) {
 }
 
 const shortened = (text) => (text.length > 60 ? `${text.slice(0, 59)}…` : text);
-
-export function printLatencies(latencies) {
-  const table = new Table({
-    head: ['rearguard', 'runs', 'median ms', 'min', 'max', 'aim'],
-    colAligns: ['left', 'right', 'right', 'right', 'right', 'left'],
-    style: PLAIN_STYLE,
-  });
-  for (const { what, outcome, lost, runs, targetMs } of latencies) {
-    const row = (name, { median, min, max }) =>
-      table.push([
-        name,
-        runs,
-        ...[median, min, max].map(rounded),
-        `≤ ${targetMs}: ${median <= targetMs ? 'met' : 'MISSED'}`,
-      ]);
-    if (lost) row(`${what} on quorum$`, lost);
-    row(lost ? `${what.split(' → ')[0]} → outcome` : what, outcome);
-  }
-  console.log(table.toString());
-}
-
-const rounded = (ms) => ms.toFixed(1);

@@ -1,6 +1,7 @@
 // Writes the outcome of each fault into the comparison page.
 import { readFileSync, writeFileSync } from 'node:fs';
 import { markdownTable, replaceBlock } from '../support/markdown.mjs';
+import { installedVersion } from '../support/versions.mjs';
 import { FAULTS } from './behaviours.mjs';
 
 const PAGE = new URL('../../docs/comparison.md', import.meta.url);
@@ -27,9 +28,6 @@ const tableOf = (head, rows) =>
       ...cells.map(describeCell),
     ]),
   );
-
-const installedVersion = (peer) =>
-  JSON.parse(readFileSync(new URL(`../node_modules/${peer}/package.json`, import.meta.url), 'utf8')).version;
 
 function describeCell({ verdict, error, bystanders: { done, of } }) {
   const outcome = verdict === 'rejects' && error.name ? `\`${error.name}\`` : verdict;

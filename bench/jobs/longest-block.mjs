@@ -1,14 +1,13 @@
 /**
  * Measures the longest block of the main thread: the longest gap between two ticks of a timer, minus its period.
  *
- * @param clock - with the CPU time of the thread, waiting for the disk or for other processes does not count
  * @returns a function that stops the timer and returns the milliseconds
  */
-export function probeBlocks(periodMs, clock = () => performance.now()) {
-  let last = clock();
+export function probeBlocks(periodMs) {
+  let last = performance.now();
   let longest = 0;
   const look = () => {
-    const now = clock();
+    const now = performance.now();
     longest = Math.max(longest, now - last - periodMs);
     last = now;
   };

@@ -29,7 +29,7 @@ export async function loop(args) {
       return { ...load, contestants: contestants.map((contestant) => ({ ...contestant, env })) };
     });
     const child = new URL('./child.mjs', import.meta.url);
-    const report = await compare(child, prepared, ['--rounds=5', ...args], { poolSize: 'default pool size' });
+    const report = await compare(child, prepared, args, { poolSize: 'default pool size' });
     console.log(loopTable(report));
   } finally {
     rmSync(folder, { recursive: true });

@@ -8,6 +8,8 @@ import { report } from '../support/measurement.mjs';
 import { startDelay } from './delay.mjs';
 import { LOADS } from './loads.mjs';
 
+const ROUND_TRIP_MS = 1;
+
 const [loadName, system, scale] = process.argv.slice(2);
 const load = LOADS.find(({ name }) => name === loadName);
 
@@ -43,5 +45,5 @@ async function measure(port) {
 
 // `remote` does not persist its tasks, so Redis does not have to either.
 const server = await (system === 'bullmq' ? startRedis({ appendonly: 'no' }) : startNatsServer());
-const port = await startDelay(server.port, load.roundTripMs);
+const port = await startDelay(server.port, ROUND_TRIP_MS);
 report(await measure(port).finally(() => server.close()));

@@ -10,8 +10,8 @@ const makeTasks = (length) => Array.from({ length }, (_, at) => load.task(at));
 
 async function startCaller() {
   const solve = await SYSTEMS[system].connect(Number(port), load);
-  await solve(makeTasks(load.warmUpCount ?? 4 * load.machines * load.slots));
-  const count = Math.ceil((system === 'bullmq' ? load.bullmqCount : load.count) * Number(scale));
+  await solve(makeTasks(4 * load.machines * load.slots));
+  const count = Math.ceil(load.count * Number(scale));
   const tasks = makeTasks(count);
   return {
     async runTasks() {

@@ -1,5 +1,5 @@
 // `serve` runs in each machine's process. `connect` runs in the caller's, and returns a function that
-// takes tasks and resolves when all are solved, or queued if the load has no machines.
+// takes tasks and resolves when all are solved.
 import { runConcurrently } from '../jobs/pools/run-concurrently.mjs';
 import { name, natsAt, redisAt } from '../support/addresses.mjs';
 import { importBuilt } from '../support/build.mjs';
@@ -18,17 +18,10 @@ export const SYSTEMS = {
       await rollCall(1, callsOn(pool));
       await serve(pool, natsAt(port)).ready;
     },
-    async connect(port, { machines, callers }) {
+    async connect(port) {
       const { createPool, pullFrom, solveWith } = await importBuilt('index');
-      const { createNatsQueue, remote } = await importBuilt('nats');
-      if (machines === 0) {
-        const queue = createNatsQueue(natsAt(port));
-        // The first request connects and creates the queue, which must not count.
-        await queue.counts();
-        return (tasks) => queue.addAll(tasks);
-      }
+      const { remote } = await importBuilt('nats');
       const pool = createPool(remote(natsAt(port)));
-      if (callers) return (tasks) => runConcurrently((task) => pool.run(task), callers, tasks, ignore);
       return (tasks) => pullFrom(tasks).pipe(solveWith(pool)).forEach(ignore);
     },
   },

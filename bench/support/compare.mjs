@@ -4,6 +4,15 @@ import { parseOptions } from './options.mjs';
 import { conditionsOf, printLoad } from './print.mjs';
 import { measureLoad } from './rounds.mjs';
 
+/** Describes where the measurements are taken. */
+export const machine = () => ({
+  node: process.version,
+  cores: availableParallelism(),
+  model: cpus()[0]?.model.trim() ?? 'unknown CPU',
+});
+
+export const saveReport = (file, report) => writeFileSync(file, `${JSON.stringify(report, null, 1)}\n`);
+
 /**
  * Runs each selected load with each contestant, and prints a table per load.
  *
@@ -15,16 +24,7 @@ import { measureLoad } from './rounds.mjs';
  */
 export async function compare(child, allLoads, args, { runtime, peer, poolSize } = {}) {
   const { loads, save, ...options } = parseOptions(args, allLoads);
-  const model = cpus()[0]?.model.trim() ?? 'unknown CPU';
-  const report = {
-    node: process.version,
-    runtime,
-    cores: availableParallelism(),
-    model,
-    poolSize,
-    ...options,
-    loads: [],
-  };
+  const report = { ...machine(), runtime, poolSize, ...options, loads: [] };
   console.log(`${conditionsOf(report)} Lower is better in every column.\n`);
   for (const load of loads) {
     const measured = { name: load.name, title: load.title, rows: await measureLoad(child, load, options) };
@@ -32,6 +32,6 @@ export async function compare(child, allLoads, args, { runtime, peer, poolSize }
     printLoad(measured, peer);
     if (measured.rows.some(({ error }) => error)) process.exitCode = 1;
   }
-  if (save) writeFileSync(save, `${JSON.stringify(report, null, 1)}\n`);
+  if (save) saveReport(save, report);
   return report;
 }

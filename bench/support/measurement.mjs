@@ -3,7 +3,7 @@ import { setTimeout as sleep } from 'node:timers/promises';
 const totalMs = ({ user, system }) => (user + system) / 1000;
 
 /** The CPU time of this thread. */
-export const threadCpuMs = () => totalMs(process.threadCpuUsage());
+const threadCpuMs = () => totalMs(process.threadCpuUsage());
 
 const readClocks = () => ({ ms: performance.now(), mainMs: threadCpuMs(), cpuMs: totalMs(process.cpuUsage()) });
 

@@ -12,10 +12,7 @@ const OPTIONS = {
   save: { type: 'string' },
 };
 
-/**
- * Parses the command line of a comparison, and selects the loads and contestants. Exits on invalid input.
- * A load with `skipsBefore` uses options that another build may lack, so it runs only with this one.
- */
+/** Parses the command line of a comparison, and selects the loads and contestants. Exits on invalid input. */
 export function parseOptions(args, allLoads) {
   const values = parse(args, OPTIONS);
   const rounds = Number(values.rounds);
@@ -32,7 +29,7 @@ export function parseOptions(args, allLoads) {
   const baseline = values.before === undefined ? [] : [otherBuild(values.before)];
   const loads = selected.map((load) => ({
     ...load,
-    contestants: [...load.contestants.filter(isSelected), ...(load.skipsBefore ? [] : baseline)],
+    contestants: [...load.contestants.filter(isSelected), ...baseline],
   }));
   requireDependencies();
   return { loads, rounds, scale, save: values.save };

@@ -1,24 +1,14 @@
 import Table from 'cli-table3';
-import { has, relativeScore, summary, versusBestPeer } from './statistics.mjs';
+import { has, summary, versusBestPeer } from './statistics.mjs';
 
 const COLUMNS = {
   ms: 'time, ms',
-  p50Ms: 'p50, ms',
-  p99Ms: 'p99, ms',
   afterImportMs: 'after import, ms',
   mainMs: 'main thread CPU, ms',
   cpuMs: 'total CPU, ms',
   taskUs: 'time per task, µs',
   taskCpuUs: 'CPU per task, µs',
-  backlog: 'largest backlog',
-  fewUs: 'beside few, µs',
-  manyUs: 'beside many, µs',
-  growth: 'growth',
-  totalUs: 'all threads, µs',
   blockMs: 'event loop delay, ms',
-  blockCpuMs: 'longest block, CPU ms',
-  writtenMb: 'written, MB',
-  fileMb: 'file, MB',
   peakMb: 'peak memory, MB',
   pageKb: 'page, kB',
   allChunksKb: 'all chunks, kB',
@@ -65,13 +55,6 @@ export function printLoad({ name, title, rows }, peers) {
         '',
       ]);
   }
-  const idle = rows.find((row) => row.name === 'idle-streams');
-  if (has(idle, 'ms') && has(ours, 'ms'))
-    table.push([
-      'with / without',
-      ...metrics.map((metric) => formatRatio(relativeScore(idle, ours, metric, true))),
-      '',
-    ]);
 
   console.log(`${name}: ${title}\n${table}`);
   for (const { label, error } of rows) if (error) console.log(`${label} failed: ${error}`);

@@ -4,10 +4,6 @@ export function median(numbers) {
   return sorted.length % 2 === 1 ? sorted[middle] : (sorted[middle - 1] + sorted[middle]) / 2;
 }
 
-/** The nearest-rank percentile, for a `percent` above 0 and up to 100. */
-export const percentile = (numbers, percent) =>
-  [...numbers].sort((one, other) => one - other)[Math.ceil((numbers.length * percent) / 100) - 1];
-
 /** Summarizes one metric of a row. */
 export function summary(row, metric) {
   const numbers = row.results.map((result) => result[metric]);

@@ -11,9 +11,9 @@ const importBundle = (name) => import(`/${name}.js`);
 /** The pool that the load has started. */
 let pool;
 
-export const callRoll = ({ concurrency }) => rollCall(2, pool.runAll, concurrency);
+export const callRoll = () => rollCall(2, pool.runAll);
 
-export async function start({ concurrency }) {
+export async function start() {
   // An application that uses RxJS has loaded it already.
   await importBundle('rxjs');
   return async () => {
@@ -21,7 +21,7 @@ export async function start({ concurrency }) {
     const { startPool } = await importBundle('pool');
     const importedAt = performance.now();
     const measured = {};
-    pool = startPool(concurrency);
+    pool = startPool();
     await pool.runAll([1], (sum) => {
       const now = performance.now();
       Object.assign(measured, { ms: now - startedAt, afterImportMs: now - importedAt, results: 1, sum });
@@ -30,8 +30,8 @@ export async function start({ concurrency }) {
   };
 }
 
-export async function photos({ scale, concurrency }) {
-  const runAll = await startWarmPool(concurrency);
+export async function photos({ scale }) {
+  const runAll = await startWarmPool();
   const images = Array.from({ length: Math.ceil(6 * scale) }, (_, index) => createPhoto(index));
   return async () => {
     const stopProbe = probeBlocks(5);
@@ -46,13 +46,13 @@ export async function photos({ scale, concurrency }) {
 }
 
 /** This load does not probe for blocks, because the timer would add more CPU time to the slower pool. */
-export async function tiny({ scale, concurrency }) {
-  const runAll = await startWarmPool(concurrency);
+export async function tiny({ scale }) {
+  const runAll = await startWarmPool();
   const numbers = Array.from({ length: Math.ceil(3000 * scale) }, (_, index) => index);
   return () => measureJob(runAll, numbers, (number) => number);
 }
 
-export const many = ({ scale, concurrency }) => tiny({ scale: 10 * scale, concurrency });
+export const many = ({ scale }) => tiny({ scale: 10 * scale });
 
 export async function table({ scale }) {
   return prepareData([{ rows: await fetchData(), query: 'The' }], 60 * scale, oneAtATime);
@@ -89,9 +89,9 @@ async function prepareData(values, count, runnerOf) {
   return () => measureJob(runAll, tasks, (result) => result.length);
 }
 
-async function startWarmPool(concurrency) {
+async function startWarmPool() {
   const { startPool } = await importBundle('pool');
-  pool = startPool(concurrency);
+  pool = startPool();
   await pool.runAll([1, 2], () => {});
   return pool.runAll;
 }

@@ -1,4 +1,0 @@
-import { expose, Transfer } from 'threads/worker';
-import { solve } from './solve.mjs';
-
-expose((task) => solve(task, Transfer));

@@ -1,0 +1,3 @@
+import { answeringRollCall } from '../support/roll-call.mjs';
+
+export default answeringRollCall((task) => task);

@@ -1,5 +1,0 @@
-import solve from './solver.mjs';
-
-const { exposeSolver } = await import(`${process.env.BENCH_BUILD ?? '../..'}/dist/node/worker.js`);
-
-export default exposeSolver(solve);
