@@ -1,6 +1,6 @@
-// Prints how rearguard and other pools handle faults, and writes the tables into docs/comparison.md.
+// Prints how rearguard and other pools handle faults, and writes the tables into the comparison and RESULTS.md.
 //   npm run bench -- faults [--json] [--only rearguard,piscina]
-// Each pair of a pool and a fault runs in its own process. With `--only`, the comparison stays unchanged.
+// Each pair of a pool and a fault runs in its own process. With `--only`, those pages stay unchanged.
 import { existsSync } from 'node:fs';
 import { parseArgs } from 'node:util';
 import { note } from '../support/progress.mjs';

@@ -1,10 +1,11 @@
-// Writes the outcome of each fault into the comparison page.
+// Writes the outcome of each fault into the comparison and RESULTS.md.
 import { readFileSync, writeFileSync } from 'node:fs';
 import { markdownTable, replaceBlock } from '../support/markdown.mjs';
 import { installedVersion } from '../support/versions.mjs';
 import { FAULTS } from './behaviours.mjs';
 
-const PAGE = new URL('../../docs/comparison.md', import.meta.url);
+const COMPARISON = new URL('../../docs/comparison.md', import.meta.url);
+const RESULTS = new URL('../RESULTS.md', import.meta.url);
 
 /**
  * Writes two tables: one compares the pools without retries, and one shows what Rearguard's `retry` changes.
@@ -14,10 +15,12 @@ const PAGE = new URL('../../docs/comparison.md', import.meta.url);
 export function writeTable(rows) {
   const withoutRetry = rows.filter(({ retry }) => retry === undefined);
   const withRetry = rows.filter(({ retry }) => retry !== undefined);
-  let page = readFileSync(PAGE, 'utf8');
-  page = replaceBlock(page, 'faults', `${tableOf('Pool', withoutRetry)}\n\nNode ${process.version}.`);
-  page = replaceBlock(page, 'faults-with-retry', tableOf('Rearguard with', withRetry));
-  writeFileSync(PAGE, page);
+  write(COMPARISON, 'faults', tableOf('Pool', withoutRetry));
+  write(RESULTS, 'faults-with-retry', tableOf('Rearguard with', withRetry));
+}
+
+function write(page, block, table) {
+  writeFileSync(page, replaceBlock(readFileSync(page, 'utf8'), block, `${table}\n\nNode ${process.version}.`));
 }
 
 const tableOf = (head, rows) =>

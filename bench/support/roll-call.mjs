@@ -8,14 +8,11 @@ export const ROLL_CALL = 'roll call';
 
 export const answeringRollCall = (solve) => (task, extra) => (task === ROLL_CALL ? WORKER_ID : solve(task, extra));
 
-/**
- * Sends tasks with `run(tasks, take)` until `size` different workers have answered.
- * `tasksPerWorker` is for a pool that fills one worker before it uses the next.
- */
-export async function rollCall(size, run, tasksPerWorker = 1) {
+/** Sends tasks with `run(tasks, take)` until `size` different workers have answered. */
+export async function rollCall(size, run) {
   const ids = new Set();
   for (;;) {
-    await run(Array(size * tasksPerWorker).fill(ROLL_CALL), (id) => ids.add(id));
+    await run(Array(size).fill(ROLL_CALL), (id) => ids.add(id));
     if (ids.size >= size) return;
     // Leaves the cores to the worker that is still starting.
     await new Promise((resolve) => setTimeout(resolve, 1));

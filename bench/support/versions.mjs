@@ -3,6 +3,8 @@ import { readFileSync } from 'node:fs';
 import { findNatsServer, NO_SERVER } from '../../test/support/nats/nats-server.mjs';
 import { fail, requireDependencies } from './options.mjs';
 
+const REDIS_SERVER = 'redis-server';
+
 export const installedVersion = (name) =>
   JSON.parse(readFileSync(new URL(`../node_modules/${name}/package.json`, import.meta.url), 'utf8')).version;
 
@@ -10,6 +12,6 @@ export const installedVersion = (name) =>
 export function fleetVersions() {
   requireDependencies();
   const nats = findNatsServer().version ?? fail(NO_SERVER);
-  const [, redis] = execFileSync('redis-server', ['--version'], { encoding: 'utf8' }).match(/v=(\S+)/);
+  const [, redis] = execFileSync(REDIS_SERVER, ['--version'], { encoding: 'utf8' }).match(/v=(\S+)/);
   return `Node ${process.version}, nats-server ${nats}, BullMQ ${installedVersion('bullmq')}, Redis ${redis}`;
 }
