@@ -1,6 +1,5 @@
 // Measures the benchmarks that the documentation shows, saves the measurements and renders the tables.
 import { fileURLToPath } from 'node:url';
-import { browser } from './browser/index.mjs';
 import { calls } from './calls/index.mjs';
 import { distributed } from './distributed/index.mjs';
 import { jobs } from './jobs/index.mjs';
@@ -35,7 +34,6 @@ export async function update(args) {
     { name: 'distributed', measure: distributed, options: common },
     { name: 'pipeline', measure: pipeline },
     { name: 'processes', measure: processes, options: common },
-    { name: 'browser', measure: browser, options: common },
   ];
   for (const { name, measure, options } of benchmarks.filter(nameFilter('tables', selection, benchmarks)))
     await measure(toArgs({ ...options, save: saved(name) }));

@@ -10,5 +10,4 @@ export const LOADS = [
   { name: 'table', title: 'Search a table of 3,200 rows', data: 'movies.json', contestants },
   { name: 'series', title: 'Smooth an array of 200,000 numbers', data: 'flights-200k.json', contestants },
   { name: 'features', title: 'Simplify a stream of map features', data: 'us-10m.json', contestants },
-  { name: 'counts', title: 'Filter a large `Map`', data: 'flights-20k.json', contestants },
 ];

@@ -12,16 +12,15 @@ const SIZE = 2;
 
 const [loadName, poolName, scale] = process.argv.slice(2);
 const load = LOADS.find(({ name }) => name === loadName);
-const { callers, callsPerCaller, warmUp = 0, pauseMs, values, task, transferList, contestants } = load;
-const { options } = contestants.find(({ pool }) => pool === poolName);
-const isRearguard = poolName === 'rearguard' || options !== undefined;
+const { callers, callsPerCaller, warmUp = 0, pauseMs, values, task, transferList } = load;
+const isRearguard = poolName === 'rearguard';
 
 const loadRearguard = () => import(`${process.env.BENCH_BUILD ?? '../..'}/dist/node/index.js`);
 
 async function startPool() {
   if (isRearguard) {
     const { createPool } = await loadRearguard();
-    return createPool(new URL('./rearguard.worker.mjs', import.meta.url), { size: SIZE, rate: options?.rate });
+    return createPool(new URL('./rearguard.worker.mjs', import.meta.url), { size: SIZE });
   }
   if (poolName === 'threads.js') return spawnThreads();
   const { default: Pool } = await import(poolName);
@@ -56,9 +55,7 @@ async function caller(pool, calls) {
 async function pipeline(pool) {
   const tasks = Array.from({ length: values * Number(scale) }, (_, id) => task(id));
   const { rearguard, peer } = PIPELINES[loadName];
-  const results$ = isRearguard
-    ? rearguard(tasks, pool, await loadRearguard(), { key: options?.key })
-    : peer(tasks, pool);
+  const results$ = isRearguard ? rearguard(tasks, pool, await loadRearguard()) : peer(tasks, pool);
   const results = await lastValueFrom(results$.pipe(count()));
   if (results !== tasks.length) throw new Error(`Expected ${tasks.length} results, got ${results}`);
 }

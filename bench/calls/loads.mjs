@@ -50,19 +50,4 @@ export const LOADS = [
     values: 50_000,
     contestants: pools,
   },
-  {
-    name: 'limits',
-    title: 'A stream with `key` or `rate`',
-    values: 100_000,
-    contestants: [
-      { name: 'rearguard', label: 'no limit', pool: 'rearguard' },
-      { name: 'key', label: '4 keys', pool: 'key', options: { key: ({ id }) => id % 4 } },
-      {
-        name: 'rate',
-        label: 'a rate that is never reached',
-        pool: 'rate',
-        options: { rate: { limit: 1e6, interval: 1000 } },
-      },
-    ],
-  },
 ].map((load) => ({ task: (id) => ({ id }), ...load }));

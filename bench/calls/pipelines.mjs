@@ -21,9 +21,6 @@ export const PIPELINES = {
     rearguard: (tasks, pool) => from(tasks).pipe(mergeMap((task) => pool.run$(task), 64)),
     peer: (tasks, pool) => from(tasks).pipe(mergeMap((task) => cancellableRun(pool, task), 64)),
   },
-  limits: {
-    rearguard: (tasks, pool, { pullFrom, solveWith }, options) => pullFrom(tasks).pipe(solveWith(pool, options)),
-  },
   mapAsync: {
     rearguard: (tasks, pool, { mapAsync, pullFrom, solveWith }) =>
       pullFrom(tasks).pipe(mapAsync(lookUp, { concurrency: 16 }), solveWith(pool), mapAsync(save)),

@@ -67,10 +67,6 @@ export async function features({ scale }) {
   return prepareData(counties, 12_000 * scale, ({ runAll }) => runAll);
 }
 
-export async function counts({ scale }) {
-  return prepareData([new Map((await fetchData()).map(({ date, delay }) => [date, delay]))], 80 * scale, oneAtATime);
-}
-
 const fetchData = async () => (await fetch('/data.json')).json();
 
 const oneAtATime =

@@ -12,7 +12,6 @@ const SOLVERS = {
   table: ({ rows, query }) => rows.filter(({ Title }) => String(Title).includes(query)).slice(0, 20),
   series: (numbers) => numbers.map((number, at) => (number + (numbers[at - 1] ?? number)) / 2),
   features: ({ geometry }) => simplifyRings(geometry.coordinates),
-  counts: (counts) => [...counts].filter(([, count]) => count > 100),
 };
 
 export const solve = answeringRollCall(SOLVERS[process.env.BENCH_LOAD]);
