@@ -2,7 +2,7 @@
 import { execFileSync, spawn as spawnProcess } from 'node:child_process';
 import { setTimeout as sleep } from 'node:timers/promises';
 // Every pool starts with RxJS loaded, as it is in an application that would choose Rearguard.
-import { count, lastValueFrom, NEVER } from 'rxjs';
+import { count, lastValueFrom } from 'rxjs';
 import { report, settle, startClocks } from '../support/measurement.mjs';
 import { callsOn, rollCall } from '../support/roll-call.mjs';
 import { LOADS } from './loads.mjs';
@@ -12,18 +12,15 @@ const SIZE = 2;
 
 const [loadName, poolName, scale] = process.argv.slice(2);
 const load = LOADS.find(({ name }) => name === loadName);
-const { callers, callsPerCaller, warmUp = 0, pauseMs, values, task, transferList, contestants } = load;
-const { idleStreams = 0, options } = contestants.find(({ pool }) => pool === poolName);
-const isRearguard = poolName === 'rearguard' || idleStreams > 0 || options !== undefined;
+const { callers, callsPerCaller, warmUp = 0, pauseMs, values, task, transferList } = load;
+const isRearguard = poolName === 'rearguard';
 
 const loadRearguard = () => import(`${process.env.BENCH_BUILD ?? '../..'}/dist/node/index.js`);
 
 async function startPool() {
   if (isRearguard) {
-    const { createPool, solveWith } = await loadRearguard();
-    const pool = createPool(new URL('./rearguard.worker.mjs', import.meta.url), { size: SIZE, rate: options?.rate });
-    for (let i = 0; i < idleStreams; i++) NEVER.pipe(solveWith(pool)).subscribe();
-    return pool;
+    const { createPool } = await loadRearguard();
+    return createPool(new URL('./rearguard.worker.mjs', import.meta.url), { size: SIZE });
   }
   if (poolName === 'threads.js') return spawnThreads();
   const { default: Pool } = await import(poolName);
@@ -58,9 +55,7 @@ async function caller(pool, calls) {
 async function pipeline(pool) {
   const tasks = Array.from({ length: values * Number(scale) }, (_, id) => task(id));
   const { rearguard, peer } = PIPELINES[loadName];
-  const results$ = isRearguard
-    ? rearguard(tasks, pool, await loadRearguard(), { key: options?.key })
-    : peer(tasks, pool);
+  const results$ = isRearguard ? rearguard(tasks, pool, await loadRearguard()) : peer(tasks, pool);
   const results = await lastValueFrom(results$.pipe(count()));
   if (results !== tasks.length) throw new Error(`Expected ${tasks.length} results, got ${results}`);
 }
