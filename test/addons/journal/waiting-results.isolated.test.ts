@@ -188,7 +188,8 @@ it.each<[string, Chain]>([
 ])(
   'takes no memory for the results that wait behind %s',
   async (_, chain) => {
-    const [warm, total] = [10_000, 60_000];
+    // The heap varies by a few megabytes whatever the number of results, so they must be many.
+    const [warm, total] = [10_000, 310_000];
     const heap: number[] = [];
     function measure(row: number): void {
       if (row !== warm && row !== total - 1) return;

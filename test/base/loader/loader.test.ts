@@ -422,7 +422,7 @@ describe('plain modules', () => {
     it('works in the CLI, where a non-array task fails', async () => {
       const args = ['run', fileURLToPath(plain), '--spread', '--size', '1'];
       const { code, stdout, stderr } = await runCommand(args, '[1,2]\n3\n');
-      expect({ code, stdout }).toEqual({ code: 1, stdout: '[1,2]\n' });
+      expect({ code, stdout }).toEqual({ code: 3, stdout: '[1,2]\n' });
       expect(stderr).toContain('with spreadArgs, a task must be an array of arguments: got a number');
     });
 
