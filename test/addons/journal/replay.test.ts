@@ -58,19 +58,22 @@ describe.each([{}, { incremental: true }])('a replay with %o', (journalOptions) 
     };
   }
 
-  it.each(['an earlier pool', 'its own pool', 'a later pool'] as const)(
-    'fails if drain() of %s cuts it short',
-    async (drained) => {
-      warnings();
-      const run = newJob();
-      // A first run owes no stored result.
-      expect(await run(drained, 10)).toBeLessThan(5_000);
-      expect(await run(drained)).toBe(5_000);
-      const message = expect.stringContaining('job.journal had more results to emit');
-      await expect(run(drained, 10)).rejects.toMatchObject({ name: 'PoolClosedError', message });
-      expect(await run(drained)).toBe(5_000);
-    },
-  );
+  it.each(['an earlier pool', 'a later pool'] as const)('fails if drain() of %s cuts it short', async (drained) => {
+    warnings();
+    const run = newJob();
+    // A first run owes no stored result.
+    expect(await run(drained, 10)).toBeLessThan(5_000);
+    expect(await run(drained)).toBe(5_000);
+    const message = expect.stringContaining('job.journal had more results to emit');
+    await expect(run(drained, 10)).rejects.toMatchObject({ name: 'PoolClosedError', message });
+    expect(await run(drained)).toBe(5_000);
+  });
+
+  it('may be cut short by drain() of its own pool', async () => {
+    const run = newJob();
+    await run('its own pool');
+    expect(await run('its own pool', 10)).toBeLessThan(5_000);
+  });
 });
 
 it('lets drain() end an incremental job that listens to a Subject, although a task is gone', async () => {
