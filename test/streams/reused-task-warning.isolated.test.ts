@@ -131,6 +131,10 @@ describe.each<[string, (tasks: Iterable<unknown>) => Promise<unknown>]>([
     ['a cache that records share', withCache],
     ['a cache that lists of arguments share', () => withCache().map(({ id, cache }) => [id, cache])],
     ['an object beside an unchanged buffer', () => withCache().map((task) => ({ ...task, bytes: Buffer.alloc(8) }))],
+    [
+      'an array whose gaps are filled',
+      () => reused<unknown[]>([Array(30).fill(null)], (list, n) => list.fill(n, n, n + 1)),
+    ],
     ['an array that only grows', () => reused<number[]>([[]], (list, n) => list.push(n))],
   ])('leaves the exit code if the change may be harmless: %s', async (_, make) => {
     await solve(make());
