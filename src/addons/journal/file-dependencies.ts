@@ -38,8 +38,6 @@ const FROM_WORKING_FOLDER = `.${sep}`;
 
 const topFolderOf = (path: string): string | undefined => path.split(sep)[1];
 
-const keyOf = ({ path, name, kind, hash }: FileRow): string => [path, name, kind, hash].join('\0');
-
 const namesAny = (task: unknown, names: ReadonlySet<string>): boolean =>
   stringsOf(task).some((text) => names.has(text) || names.has(tailOf(text)));
 
@@ -53,12 +51,12 @@ export class Dependencies {
   /** The rows that `check` has found outdated, each with the row that is to replace it, if any. */
   private readonly outdated: [FileRow, FileRow?][] = [];
   /** The strings by which a task names a file that has changed, and all tails of such files. */
-  private readonly changedNames = new Set<string>();
+  private changedNames = new Set<string>();
   /**
-   * The rows of named files that are gone, by `keyOf`. They and the outcomes of their tasks stay until the run is
-   * complete, because the input may be only a part of the job, and the files may come back.
+   * The rows of named files that are gone. They and the outcomes of their tasks stay until `giveUpMissingFiles`, because
+   * the input may be only a part of the job, and the files may come back.
    */
-  private readonly missing = new Map<string, FileRow>();
+  private missing: FileRow[] = [];
   /** Like `changedNames`, for those files. */
   private readonly missingNames = new Set<string>();
   /** The files that have changed while their task ran in an earlier run. */
@@ -91,7 +89,7 @@ export class Dependencies {
     if (reason) {
       this.outdated.length = 0;
       this.changedNames.clear();
-      this.missing.clear();
+      this.missing = [];
     }
     return reason;
   }
@@ -105,12 +103,11 @@ export class Dependencies {
   }
 
   /**
-   * Whether a file that a task names was missing at `check`, or has changed after it, as when the scheduler or an earlier
-   * pool has written it. Its old row stays, because other tasks may have been skipped with it.
+   * Whether a file that a task names has changed after `check`, as when the scheduler or an earlier pool has written it.
+   * Its old row stays, because other tasks may have been skipped with it.
    */
   hasChangedSinceCheck(task: unknown): boolean {
     if (!this.hasNamedFiles) return false;
-    if (this.missingNames.size > 0 && namesAny(task, this.missingNames)) return true;
     const rows = stringsOf(task).flatMap((text) => (text ? this.table.named(text) : []));
     return rows.some((row) => {
       const { kind } = row;
@@ -118,9 +115,15 @@ export class Dependencies {
     });
   }
 
-  /** Makes the rows of missing files outdated. Call it once each task that names one has run again, or is forgotten. */
-  dismissMissingFiles(): void {
-    for (const row of this.missing.values()) this.outdated.push([row]);
+  namesMissingFile(task: unknown): boolean {
+    return this.missing.length > 0 && namesAny(task, this.missingNames);
+  }
+
+  /** From now on, the missing files are the changed ones. The run has dealt with the others at its start. */
+  giveUpMissingFiles(): void {
+    for (const row of this.missing) this.outdated.push([row]);
+    this.changedNames = this.missingNames;
+    this.missing = [];
   }
 
   get hasOutdatedRows(): boolean {
@@ -171,7 +174,7 @@ export class Dependencies {
       return `the worker has ${use} ${relative(this.workingFolder, path) || '.'}, which has changed`;
     }
     const isMissing = kind !== 'rewritten' && !statusOf(path);
-    if (isMissing) this.missing.set(keyOf(row), row);
+    if (isMissing) this.missing.push(row);
     else this.outdated.push([row]);
     for (const each of [name, ...tailsOf(path)]) (isMissing ? this.missingNames : this.changedNames).add(each);
     return undefined;
@@ -194,8 +197,6 @@ export class Dependencies {
     const isFixed = name === absolute || (use === 'module' && topFolderOf(absolute) !== topFolderOf(this.worker));
     const movable = isRelative ? fromWorkingFolder : fromWorker;
     const row = { path: isFixed ? absolute : movable(), name, kind: use, hash, stamp };
-    // The file has come back during the run, so its row is in use again.
-    if (this.missing.size > 0) this.missing.delete(keyOf(row));
     if (use === 'rewritten') this.storeRewritten(row);
     else this.table.add(row);
   }

@@ -44,7 +44,8 @@ export function* forgetAbsentTasks(run: JournalRun): Steps {
   yield* run.forgetInSteps(absent);
   settings.onForget?.(absent.length);
   if (dependencies) {
-    dependencies.dismissMissingFiles();
+    // No task of this run has named one, so no outcome is left that does.
+    dependencies.giveUpMissingFiles();
     yield* run.updateFiles(dependencies);
   }
   yield* journal.compact(resultCount);

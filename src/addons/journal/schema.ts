@@ -109,6 +109,8 @@ interface JobVersion {
   readonly hasEndedByFailure?: boolean | undefined;
   /** How many tasks had a result after the last complete incremental run. It outlasts a change of the version. */
   readonly resultCount?: number | undefined;
+  /** The latest run was not incremental, so it may have added results without counting them. */
+  readonly hasUncountedResults?: boolean | undefined;
 }
 
 /** The entries of the table `meta`. */

@@ -111,6 +111,35 @@ describe('a file that a task names', () => {
     expect(await build(downloading('A'))).toEqual(['A old 1 1']);
   });
 
+  describe('is deleted, and the next run is cut short:', () => {
+    const TASKS = ['a', 'b', 'c'].map((name) => ({ name, file: 'rates.txt' }));
+    function* cutAfter(count: number) {
+      yield* TASKS.slice(0, count);
+      throw new Error('cut');
+    }
+
+    it('the other tasks run again, although the first has written the file anew', async () => {
+      const solver = `({ name, file }) => {
+        if (!fs.existsSync(at(file))) fs.writeFileSync(at(file), 'new');
+        return name + ' ' + read(file);
+      }`;
+      const { build, at } = incrementalProject({ 'worker.mjs': workerOf(solver), 'rates.txt': 'old' });
+      await build(TASKS);
+      rmSync(at('rates.txt'));
+      await expect(build(cutAfter(1))).rejects.toThrow('cut');
+      expect(await build(TASKS)).toEqual(expect.arrayContaining(['b new', 'c new']));
+    });
+
+    it('the tasks that it has finished do not run again', async () => {
+      const solver = "({ name, file }) => name + ' ' + fs.existsSync(at(file))";
+      const { build, at } = incrementalProject({ 'worker.mjs': workerOf(solver), 'rates.txt': 'old' });
+      await build(TASKS);
+      rmSync(at('rates.txt'));
+      await expect(build(cutAfter(2))).rejects.toThrow('cut');
+      expect(await build(TASKS)).toEqual(['c false']);
+    });
+  });
+
   it('replays the other results, in the order of the tasks', async () => {
     const { build, write } = incrementalProject(SITE);
     const run = () => build(PAGES, { ordered: true, journal: { replay: 'results' } });

@@ -75,6 +75,15 @@ it('counts the results that a run without incremental has added', async () => {
   expect((await night(range(100))).error).toMatchObject(refusal(100, 300));
 });
 
+it('keeps the count through a run without incremental', async () => {
+  warnings();
+  const { night } = nightly();
+  await night(range(90), { workerData: 1 });
+  await night(range(45), { workerData: 2 });
+  await night(range(45), { workerData: 2, journal: { incremental: false } });
+  expect((await night(range(45), { workerData: 2 })).error).toMatchObject(refusal(45, 90));
+});
+
 it('has no count until a run is complete', async () => {
   const { night } = nightly({ batchSize: 1 });
   await night(range(60), { killAfter: 50 });
