@@ -5,7 +5,7 @@ import { runInSubprocess } from './subprocess.mjs';
 it.each([1, 2, 3, 6])(
   'accounts for every outcome of seed %i, whatever its tasks do to their workers, and leaves nothing behind',
   async (seed) => {
-    const { violations, stalled } = await runInSubprocess(planOf(seed, 500), { stallMs: 10_000 });
+    const { violations, stalled } = await runInSubprocess(await planOf(seed, 500), { stallMs: 10_000 });
     expect({ violations, stalled }).toEqual({ violations: [], stalled: undefined });
   },
 );
@@ -17,6 +17,6 @@ it.each(['threads', 'processes'])(
   },
 );
 
-it('predicts the same outcomes from the same seed', () => {
-  expect(planOf(5, 100)).toEqual(planOf(5, 100));
+it('predicts the same outcomes from the same seed', async () => {
+  expect(await planOf(5, 100)).toEqual(await planOf(5, 100));
 });

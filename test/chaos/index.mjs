@@ -64,7 +64,7 @@ if (values['long-lived'] !== undefined || values.soak !== undefined) {
 const total = { seeds: 0, exact: 0, tasks: 0, lost: 0, retried: 0 };
 let failure;
 for (let seed = first; seed < first + max && performance.now() < until && !failure; seed++) {
-  const plan = planOf(seed, tasks, isolation);
+  const plan = await planOf(seed, tasks, isolation);
   const report = await runInSubprocess(plan, {
     progress: (status, recorded) =>
       printProgress(

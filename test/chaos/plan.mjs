@@ -59,15 +59,14 @@ const taskShape = (kinds, rate, isRun) =>
  * @param {number} count tasks, children not counted
  * @param {'thread' | 'process'} [isolation] of the workers; processes can also crash
  */
-export function planOf(seed, count, isolation = 'thread') {
+export async function planOf(seed, count, isolation = 'thread') {
   const draw = (arbitrary, numRuns, salt) =>
     fc.sample(arbitrary, {
       seed: Math.imul(seed, 1_000_003) + salt,
       numRuns,
-      randomType: 'xorshift128plus',
       unbiased: true,
     });
-  const [[pool, rate, streamCount, cancelled, strays]] = draw(
+  const [[pool, rate, streamCount, cancelled, strays]] = await draw(
     fc.tuple(
       poolShape,
       fc.integer({ min: 10, max: 30 }),
@@ -78,7 +77,7 @@ export function planOf(seed, count, isolation = 'thread') {
     1,
     0,
   );
-  const shapes = draw(streamShape, streamCount + 1, 1);
+  const shapes = await draw(streamShape, streamCount + 1, 1);
   // The last stream may be cancelled midway, so it is small. The calls of `run` are added below.
   shapes[streamCount].share = 2;
   // Tasks run out of memory only in streams without a timeout, and hang only in streams with one: have both.
@@ -86,26 +85,30 @@ export function planOf(seed, count, isolation = 'thread') {
   shapes[1].timed = true;
   const total = shapes.reduce((sum, { share }) => sum + share, 0);
   let id = 0;
-  const tasksOf = (share, kinds, isRun, salt) =>
-    draw(taskShape(kinds, rate, isRun), Math.max(1, Math.round(count * share)), salt).map((shape) => {
+  const tasksOf = async (share, kinds, isRun, salt) =>
+    (await draw(taskShape(kinds, rate, isRun), Math.max(1, Math.round(count * share)), salt)).map((shape) => {
       const own = id++;
       const children = Array.from({ length: shape.children }, () => ({ id: id++, behaviours: [] }));
       // Half of the children have the same behaviours as their parents.
       for (const child of children) if (child.id % 2 === 0) child.behaviours = shape.behaviours;
       return { ...shape, id: own, children };
     });
-  const streams = shapes.map(({ share, timed, ...shape }, at) => ({
-    ...shape,
-    timeout: timed ? TIMEOUT_MS : undefined,
-    cancel: (at === streamCount && cancelled) || undefined,
-    tasks: tasksOf(((1 - MAX_RUN_CALLS) * share) / total, kindsFor(timed, strays, isolation), false, 2 + at),
-  }));
+  const streams = [];
+  // One after another, because the tasks are numbered across streams.
+  for (const [at, { share, timed, ...shape }] of shapes.entries()) {
+    streams.push({
+      ...shape,
+      timeout: timed ? TIMEOUT_MS : undefined,
+      cancel: (at === streamCount && cancelled) || undefined,
+      tasks: await tasksOf(((1 - MAX_RUN_CALLS) * share) / total, kindsFor(timed, strays, isolation), false, 2 + at),
+    });
+  }
   streams.push({
     kind: 'run',
     timeout: TIMEOUT_MS,
     errors: 1,
     maxCrashes: 3,
-    tasks: tasksOf(MAX_RUN_CALLS, kindsFor(true, strays, isolation), true, 100),
+    tasks: await tasksOf(MAX_RUN_CALLS, kindsFor(true, strays, isolation), true, 100),
   });
   // `oom` is slow and therefore rarely drawn. This ensures that every plan has at least one.
   const [{ tasks }] = streams;

@@ -26,7 +26,7 @@ const LOOK_MS = 250;
 /**
  * Runs a plan on real threads and checks every outcome.
  *
- * @param {ReturnType<typeof import('./plan.mjs').planOf>} plan
+ * @param {Awaited<ReturnType<typeof import('./plan.mjs').planOf>>} plan
  * @param {{ stallMs?: number, progress?: (status: object, recorded: number) => void }} [options]
  * @returns {Promise<Report>}
  */
