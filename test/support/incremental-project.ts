@@ -63,3 +63,5 @@ export function incrementalProject(files: Files, home = temporaryFolder()) {
 }
 
 export const allRunAgain = (reason: string): string => `All tasks run again, because ${reason} (journal job.journal).`;
+
+export const NOT_RECORDED = 'an earlier run has not recorded which files it read, or has done so in an older format';

@@ -25,7 +25,7 @@ export function verdictOn(task: unknown, key: TaskKey, seq: number, run: Journal
   if (plan.changedTask === 'replace') {
     // Here even the order of keys counts, because it may show in the result.
     const isSame = tryOr(() => toText(task, run.serializer)) === journal.taskOf(seq);
-    return isSame && !run.dependencies?.hasChangedSinceCheck(task) ? 'keep' : 'replace';
+    return isSame && !run.dependencies?.hasChangedSinceCheck(task, seq) ? 'keep' : 'replace';
   }
   const hasGrown = (): boolean => mayHoldBatch(task) && hasNewValues(task, seq, run);
   if (plan.changedTask === 'keep') return isReplaceable(seq, run) && hasGrown() ? 'replace' : 'keep';

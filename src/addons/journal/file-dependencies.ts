@@ -7,10 +7,11 @@ import { code as observer } from '#embedded/observer';
 import { findLoader, resolveWorkerFile } from '../../base/loader/worker-file.js';
 import { environmentOf } from '../../base/platform/node/environment.js';
 import { isNode } from '../../base/platform/node/runtime.js';
+import type { Task } from '../../task.js';
 import { tryOr } from '../../utils/try-or.js';
 import type { StreamInfo } from '../pool-api.js';
 import type { FileTable } from './file-table.js';
-import { fingerprintOf, statusOf, UNKNOWN } from './fingerprint.js';
+import { type Aspect, type Fingerprint, fingerprintOf, statusOf, UNKNOWN } from './fingerprint.js';
 import { type FileReport, logPathOf, type ObserverOptions, ReadLog } from './read-log.js';
 import type { FileRow } from './schema.js';
 import { stringsOf, tailOf, tailsOf } from './task-strings.js';
@@ -35,6 +36,8 @@ export function observerOf(journal: string): string {
 }
 
 const FROM_WORKING_FOLDER = `.${sep}`;
+/** A task that has used none of the files with one of its names is compared with this many. With more, it runs again. */
+const MAX_NAMESAKES = 16;
 
 const topFolderOf = (path: string): string | undefined => path.split(sep)[1];
 
@@ -65,6 +68,10 @@ export class Dependencies {
   private readonly written = new Set<string>();
   /** Whether a task of an earlier run names a file. */
   private hasNamedFiles = false;
+  /** The files that this run had to hash again, so that it need not do so for each task. */
+  private readonly rehashed = new Map<string, Fingerprint>();
+  /** The named files of each task whose outcome is not stored yet, by the task's id in the pool. */
+  private readonly usedByTask = new Map<number, FileRow[]>();
 
   constructor(worker: string, journal: string, table: FileTable) {
     this.worker = worker;
@@ -106,12 +113,15 @@ export class Dependencies {
    * Whether a file that a task names has changed after `check`, as when the scheduler or an earlier pool has written it.
    * Its old row stays, because other tasks may have been skipped with it.
    */
-  hasChangedSinceCheck(task: unknown): boolean {
+  hasChangedSinceCheck(task: unknown, seq: number): boolean {
     if (!this.hasNamedFiles) return false;
-    const rows = stringsOf(task).flatMap((text) => (text ? this.table.named(text) : []));
-    return rows.some((row) => {
-      const { kind } = row;
-      return kind !== 'created' && kind !== 'rewritten' && fingerprintOf(this.pathOf(row), kind, row).hash !== row.hash;
+    // Thousands of files may have one name, such as `index.md`. Those that the task has used then stand for all.
+    const used = Map.groupBy(this.table.usedBy(seq), (row) => row.name);
+    return stringsOf(task).some((name) => {
+      if (!name) return false;
+      const rows = used.get(name) ?? this.table.named(name, MAX_NAMESAKES + 1);
+      const isInDoubt = !used.has(name) && rows.length > MAX_NAMESAKES;
+      return isInDoubt || rows.some((row) => this.hasChanged(row));
     });
   }
 
@@ -138,11 +148,18 @@ export class Dependencies {
     }
   }
 
-  /** Calls `commit` with the function that stores the workers' new reports. It belongs in the outcomes' transaction. */
-  withReports(commit: (storeReports: () => void) => void): void {
+  /**
+   * Calls `commit` with the function that stores the workers' new reports. It belongs in the transaction of the tasks'
+   * outcomes, after those.
+   */
+  withReports(tasks: readonly Task[], firstSeq: number, commit: (storeReports: () => void) => void): void {
     this.log.consume((reports) =>
       commit(() => {
         for (const report of reports) this.store(report);
+        for (const [at, { id }] of tasks.entries()) {
+          for (const row of this.usedByTask.get(id) ?? []) this.table.addReader(firstSeq + at, row);
+          this.usedByTask.delete(id);
+        }
       }),
     );
   }
@@ -155,20 +172,32 @@ export class Dependencies {
     return resolve(path.startsWith(FROM_WORKING_FOLDER) ? this.workingFolder : this.worker, path);
   }
 
+  private hasChanged(row: FileRow): boolean {
+    return row.kind !== 'created' && row.kind !== 'rewritten' && this.versionOf(row, row.kind).hash !== row.hash;
+  }
+
+  /** Returns the version that the file of a row has now. */
+  private versionOf(row: FileRow, aspect: Aspect): Fingerprint {
+    const key = aspect + row.path;
+    const version = fingerprintOf(this.pathOf(row), aspect, this.rehashed.get(key) ?? row);
+    if (version.stamp !== row.stamp) this.rehashed.set(key, version);
+    return version;
+  }
+
   /** Notes what has to be done about one row. Returns why all tasks have to run again, if they do. */
   private checkRow(row: FileRow, force: boolean): string | undefined {
     const { kind, name } = row;
-    const path = this.pathOf(row);
     if (kind === 'created') {
-      if (!statusOf(path)) this.outdated.push([row]);
+      if (!statusOf(this.pathOf(row))) this.outdated.push([row]);
       return undefined;
     }
-    const current = fingerprintOf(path, kind === 'rewritten' ? 'content' : kind, row);
+    const current = this.versionOf(row, kind === 'rewritten' ? 'status' : kind);
     const isSame = current.hash === row.hash;
     if (isSame || (force && !name)) {
       if (!isSame || current.stamp !== row.stamp) this.outdated.push([row, { ...row, ...current }]);
       return undefined;
     }
+    const path = this.pathOf(row);
     if (!name) {
       const use = kind === 'module' ? 'loaded' : 'read';
       return `the worker has ${use} ${relative(this.workingFolder, path) || '.'}, which has changed`;
@@ -180,7 +209,7 @@ export class Dependencies {
     return undefined;
   }
 
-  private store({ use, path: absolute, isRelative, name, hash = '', stamp = '' }: FileReport): void {
+  private store({ use, path: absolute, isRelative, name, taskId, hash = '', stamp = '' }: FileReport): void {
     const fromWorker = (): string => relative(this.worker, absolute);
     const fromWorkingFolder = (): string => FROM_WORKING_FOLDER + relative(this.workingFolder, absolute);
     if (use === 'write' || use === 'remove') {
@@ -192,11 +221,12 @@ export class Dependencies {
       return;
     }
     // Others may add files to a folder that a worker has made, so its listing counts.
-    if (use === 'content' && !name && this.written.has(absolute)) return;
+    if ((use === 'content' || use === 'status') && !name && this.written.has(absolute)) return;
     // A copy of the project means the same file by a task's full path, and by a module far away, such as a global one.
     const isFixed = name === absolute || (use === 'module' && topFolderOf(absolute) !== topFolderOf(this.worker));
     const movable = isRelative ? fromWorkingFolder : fromWorker;
     const row = { path: isFixed ? absolute : movable(), name, kind: use, hash, stamp };
+    if (taskId !== undefined) this.usedByTask.getOrInsert(taskId, []).push(row);
     if (use === 'rewritten') this.storeRewritten(row);
     else this.table.add(row);
   }

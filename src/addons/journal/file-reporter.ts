@@ -1,20 +1,12 @@
 // In a worker of an incremental run: decides what a use of a file means for the running task, and writes the log.
 
 import { AsyncLocalStorage } from 'node:async_hooks';
-import fs, { type BigIntStats } from 'node:fs';
+import fs from 'node:fs';
 import { tmpdir, userInfo } from 'node:os';
 import { basename, dirname, isAbsolute, join, resolve, sep } from 'node:path';
 import { fileURLToPath } from 'node:url';
 import { tryOr } from '../../utils/try-or.js';
-import {
-  type Aspect,
-  type Fingerprint,
-  fingerprintOf,
-  MISSING,
-  OPEN_DATABASE,
-  stampOf,
-  statusOf,
-} from './fingerprint.js';
+import { type Aspect, type Fingerprint, fingerprintOf, lookAt, MISSING, statusOf } from './fingerprint.js';
 import type { FileReport, ObserverOptions } from './read-log.js';
 import { stringsOf, tailOf } from './task-strings.js';
 
@@ -23,24 +15,24 @@ const { constants, fstatSync, openSync, readdirSync, writeSync } = fs;
 
 /** Devices and the state of the system are no input. */
 const IGNORED = /^\/(dev(?!\/shm)|proc|sys)\//;
-const DATABASE = /\.(db|duckdb|sqlite3?)$/;
 const USER = process.geteuid?.() ?? tryOr(() => userInfo().username);
 const HAS_SEPARATOR = /[\\/]/;
 const HAS_EXTENSION = /\.\w+$/;
 /** A worker forgets what it has reported after this many files. The journal ignores a repeated report. */
 const MAX_REMEMBERED = 10_000;
 
-type FileUse = Pick<FileReport, 'path' | 'isRelative' | 'name'>;
+type FileUse = Pick<FileReport, 'path' | 'isRelative' | 'name' | 'taskId'>;
 
 /** A file that a running task names. */
 interface NamedFile extends FileUse {
-  /** Its state when the task first met it. Undefined if it was missing. */
-  readonly before: string | undefined;
+  /** Its state when the task first met it. */
+  readonly before: string;
   /** What the task has last done to it through `node:fs`. */
   use?: 'read' | 'write' | 'append';
 }
 
 export interface ObservedTask {
+  readonly id: number;
   readonly strings: readonly string[];
   /** The same strings by their last segment. It is made when the task first uses a file by another path. */
   byLastSegment?: Map<string, string[]>;
@@ -54,7 +46,7 @@ export class FileReporter {
   private readonly options: ObserverOptions;
   private readonly running = new Set<ObservedTask>();
   private readonly modules = new Set<string>();
-  private readonly reported = new Map<string, Fingerprint>();
+  private readonly reported = new Map<string, Fingerprint & Pick<FileUse, 'taskId'>>();
   /** The names in the working directory, by which a string without a separator or an extension can be a path. */
   private readonly localNames = new Set(tryOr(() => readdirSync('.')));
   /** Nothing in these counts. tsx keeps compiled modules, whose sources count, in its cache. */
@@ -77,13 +69,14 @@ export class FileReporter {
 
   read(given: string, aspect: Aspect = 'content'): void {
     const file = this.find(given);
-    // `require` reads a module through `node:fs`.
-    if (!file || (aspect === 'content' && this.modules.has(file.path))) return;
-    if (aspect === 'content') {
+    if (!file) return;
+    if (aspect === 'content' || aspect === 'status') {
+      // `require` reads a module through `node:fs`.
+      if (this.modules.has(file.path)) return;
       // What a task has written itself is no input.
       if (file.use === 'write' || file.use === 'append') return;
       // Native code or a subprocess may have rewritten it for this task, which `reportNamed` decides.
-      if (file.before && !file.use && stateOf(statusOf(file.path)) !== file.before) return;
+      if (existed(file) && !file.use && lookAt(file.path).state !== file.before) return;
     }
     file.use = 'read';
     this.reportRead(file, aspect);
@@ -91,7 +84,7 @@ export class FileReporter {
 
   /** A look at the status of a named file leaves open whether it is an input or an output. The task's end shows that. */
   look(given: string): void {
-    if (!this.find(given)?.name) this.read(given);
+    if (!this.find(given)?.name) this.read(given, 'status');
   }
 
   /** A file that is opened for reading and writing counts as replaced if the task names it, and else as read. */
@@ -103,7 +96,7 @@ export class FileReporter {
   /** A folder that was there all along stays an input. Another worker may have made it since this one has missed it. */
   makeFolder(given: string): void {
     const file = this.find(given);
-    const wasMissed = file && this.reported.get(keyOf(file, 'content'))?.hash === MISSING;
+    const wasMissed = file && this.reported.get(keyOf(file, 'status'))?.hash === MISSING;
     if (wasMissed || !statusOf(given)) this.write(given, 'append');
   }
 
@@ -131,17 +124,17 @@ export class FileReporter {
   }
 
   /** Native code or a subprocess may use the files that a task names, so these are noted before it runs. */
-  begin(value: unknown): ObservedTask {
-    const task: ObservedTask = { strings: stringsOf(value), files: new Map() };
+  begin(value: unknown, id: number): ObservedTask {
+    const task: ObservedTask = { id, strings: stringsOf(value), files: new Map() };
     for (const name of task.strings) {
       const hasFolder = HAS_SEPARATOR.test(name);
       if (!hasFolder && !HAS_EXTENSION.test(name) && !this.localNames.has(name)) continue;
       const given = name.startsWith('file:') ? tryOr(() => fileURLToPath(name), name) : name;
-      const status = statusOf(given);
+      const { status, state: before } = lookAt(given);
       // Most strings that lead to no file are no paths, such as addresses and dates.
       const isPath = status ? status.isFile() : hasFolder && statusOf(dirname(given)) !== undefined;
       const path = isPath && this.resolve(given);
-      if (path) task.files.set(path, { path, isRelative: !isAbsolute(given), name, before: stateOf(status) });
+      if (path) task.files.set(path, { path, isRelative: !isAbsolute(given), name, taskId: id, before });
     }
     this.running.add(task);
     return task;
@@ -163,20 +156,19 @@ export class FileReporter {
     }
   }
 
-  report({ path, isRelative, name }: FileUse, use: FileReport['use'], version?: Fingerprint): void {
-    const report: FileReport = { use, path, isRelative, name, ...version };
+  report({ path, isRelative, name, taskId }: FileUse, use: FileReport['use'], version?: Fingerprint): void {
+    const report: FileReport = { ...version, use, path, isRelative, name, taskId };
     this.unsent += `${JSON.stringify(report)}\n`;
   }
 
   private reportNamed(file: NamedFile): void {
     const { path, before, use } = file;
     // A file that the task has replaced may have been its input too. It counts as the task has left it.
-    if (use === 'write' && before) this.reportVersion(file, 'content');
+    if (use === 'write' && existed(file)) this.reportVersion(file, 'content');
     if (use) return;
-    if (stateOf(statusOf(path)) === before) this.reportVersion(file, 'content');
-    else if (!before) this.report(file, 'created');
-    else if (DATABASE.test(path)) this.report(file, 'write');
-    else this.reportVersion(file, 'content', 'rewritten');
+    if (lookAt(path).state === before) this.reportVersion(file, 'status');
+    else if (existed(file)) this.reportVersion(file, 'status', 'rewritten');
+    else this.report(file, 'created');
   }
 
   private reportRead(file: FileUse, aspect: Aspect): void {
@@ -184,14 +176,17 @@ export class FileReporter {
     this.unconfirmed.set(keyOf(file, aspect), [file, aspect]);
   }
 
-  /** Reports a version once. Each read checks it again, because an edit during the run could be undone afterwards. */
+  /**
+   * Reports a version once, or once for each task that names the file. Each read checks it again, because an edit during
+   * the run could be undone afterwards.
+   */
   private reportVersion(file: FileUse, aspect: Aspect, use: FileReport['use'] = aspect): void {
     const key = keyOf(file, use);
     const known = this.reported.get(key);
     const version = fingerprintOf(file.path, aspect, known);
     if (this.reported.size === MAX_REMEMBERED) this.reported.clear();
-    this.reported.set(key, version);
-    if (version.hash !== known?.hash && version.hash !== OPEN_DATABASE) this.report(file, use, version);
+    this.reported.set(key, { ...version, taskId: file.taskId });
+    if (version.hash !== known?.hash || file.taskId !== known.taskId) this.report(file, use, version);
   }
 
   /** Returns a file as the running task knows it, or without a name. Undefined if it does not count. */
@@ -204,7 +199,7 @@ export class FileReporter {
     const name = task ? nameOf(path, task) : '';
     const file = { path, isRelative: !isAbsolute(given), name };
     if (!name) return file;
-    const named = { ...file, before: stateOf(statusOf(path)) };
+    const named = { ...file, taskId: task?.id, before: lookAt(path).state };
     task?.files.set(path, named);
     return named;
   }
@@ -250,8 +245,6 @@ function nameOf(path: string, task: ObservedTask): string {
   return task.byLastSegment.get(basename(path))?.find((text) => path.endsWith(sep + tailOf(text))) ?? '';
 }
 
-/** New files in a folder are no change of the folder itself. */
-const stateOf = (status: BigIntStats | undefined): string | undefined =>
-  status && (status.isFile() ? stampOf(status) : 'no file');
+const existed = ({ before = MISSING }: Partial<NamedFile>): boolean => before !== MISSING;
 
 const keyOf = ({ path, name }: FileUse, use: FileReport['use']): string => `${use}\0${name}\0${path}`;

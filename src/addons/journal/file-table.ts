@@ -1,13 +1,17 @@
-// The queries on the table `files`, in which an incremental journal keeps what its workers have read.
+// The queries on the tables `files` and `readers`, in which an incremental journal keeps what its workers have read.
 
 import { sep } from 'node:path';
 import type { Database, SqlValue } from './connection.js';
+import { TOO_NEW } from './fingerprint.js';
 import { checksumOf, type FileRow } from './schema.js';
 
 const PAGE_ROWS = 256;
 const KEY = '(name, path, kind, hash)';
 /** A module counts even if a worker has written it, and so does a file that only other tasks name. */
 const IS_WRITTEN = "kind != 'module' AND name IN ('', ?)";
+/** The content of a file says all that its status did at that time, and still holds after a checkout. */
+const DELETE_NEEDLESS_STATUS = `DELETE FROM files WHERE (name, path, kind) = (?1, ?2, 'status')
+  AND hash IN (SELECT rtrim(stamp, '${TOO_NEW}') FROM files WHERE name IN ('', ?1) AND path = ?2)`;
 
 const keyOf = ({ path, name, kind, hash }: FileRow): SqlValue[] => [name, path, kind, hash];
 
@@ -33,15 +37,27 @@ export class FileTable {
     }
   }
 
-  /** Returns the rows of the files that a task names by this string. */
-  named(name: string): FileRow[] {
-    return [...this.database.iterate<FileRow>('SELECT * FROM files WHERE name = ?', name)];
+  /** Returns the rows of the files that any task names by this string. */
+  named(name: string, limit = -1): FileRow[] {
+    return [...this.database.iterate<FileRow>('SELECT * FROM files WHERE name = ? LIMIT ?', name, limit)];
+  }
+
+  /** Returns the rows of the files that the task of an outcome has named and used itself. */
+  usedBy(seq: number): FileRow[] {
+    const sql = 'SELECT files.* FROM readers JOIN files USING (name, path) WHERE seq = ?';
+    return [...this.database.iterate<FileRow>(sql, seq)];
+  }
+
+  /** The entry goes when its outcome does. */
+  addReader(seq: number, { name, path }: FileRow): void {
+    this.database.run('REPLACE INTO readers VALUES (?, ?, ?)', seq, name, path);
   }
 
   /** Another version of the same file stays, so that the next run finds at least one of them changed. */
   add(row: FileRow): void {
     const columns = [row.path, row.name, row.kind, row.hash, row.stamp];
     this.database.run('REPLACE INTO files VALUES (?, ?, ?, ?, ?, ?)', ...columns, checksumOf(columns));
+    this.database.run(DELETE_NEEDLESS_STATUS, row.name, row.path);
   }
 
   /** Keeps only this version of the file. */

@@ -4,58 +4,79 @@
 import { createHash, hash } from 'node:crypto';
 import fs, { type BigIntStats } from 'node:fs';
 import { tryOr } from '../../utils/try-or.js';
+import { chunksOf } from './lock-safe-read.js';
 
 // In a worker, these are taken before they are wrapped.
-const { closeSync, openSync, readdirSync, readFileSync, readlinkSync, readSync, statSync } = fs;
+const { lstatSync, readdirSync, readlinkSync, realpathSync, statSync } = fs;
 
 /**
  * What a dependency covers of its path:
  * - `content`: the bytes of a file, or that it is missing.
  * - `module`: likewise, but not the kind of its line ends, which Git may change.
+ * - `status`: its _state_, which is its size and times. This is for a file that no worker has opened through `node:fs`.
  * - `link`: where a symbolic link leads.
  * - `names`, `tree`: the names in a folder, without or with those in its subfolders.
  */
-export type Aspect = 'content' | 'module' | 'link' | 'names' | 'tree';
+export type Aspect = 'content' | 'module' | 'status' | 'link' | 'names' | 'tree';
 
 export interface Fingerprint {
   readonly hash: string;
-  /** If a file still has this stamp, it still has this hash, and need not be read. Empty if that is not certain. */
+  /**
+   * The state in which a file was hashed. While it has that state, it has this hash, and need not be read. If that is
+   * not certain, `TOO_NEW` is appended.
+   */
   readonly stamp: string;
 }
 
 export const MISSING = 'missing';
 /** The hash of a file whose version is not known. It equals none that `fingerprintOf` returns. */
 export const UNKNOWN = 'unknown';
-export const OPEN_DATABASE = 'open database';
+export const TOO_NEW = '?';
 
-/** Hashing a larger file could time a task out, so its stamp stands for its content. */
+/** Hashing a larger file could time a task out, so its state stands for its content. */
 const MAX_HASHED_BYTES = 256 * 2 ** 20;
-/** FAT, the coarsest file system, stores times in these steps. A newer file could change again and keep its stamp. */
+/** FAT, the coarsest file system, stores times in these steps. A newer file could change again and keep its state. */
 const TICK_MS = 2000;
+const STATUS_OPTIONS = { bigint: true, throwIfNoEntry: false } as const;
 
-export const statusOf = (path: string): BigIntStats | undefined =>
-  tryOr(() => statSync(path, { bigint: true, throwIfNoEntry: false }));
+export const statusOf = (path: string): BigIntStats | undefined => tryOr(() => statSync(path, STATUS_OPTIONS));
 
-/** Unlike the time of modification, the time of change cannot be set back. */
-export const stampOf = ({ size, ino, ctimeNs }: BigIntStats): string => `${size} ${ino} ${ctimeNs}`;
+/** What shows of a file without opening it. */
+interface Look {
+  /** Undefined if the file is missing. */
+  readonly status?: BigIntStats | undefined;
+  readonly state: string;
+  /** The part of `state` that belongs to SQLite's log, which alone has the latest changes of a database. */
+  readonly logState?: string;
+}
 
-/** @param known - an earlier fingerprint of the file, which is returned if its stamp still holds */
+export function lookAt(path: string): Look {
+  const status = tryOr(() => lstatSync(path, STATUS_OPTIONS));
+  // The log is beside the file that a link leads to.
+  if (status?.isSymbolicLink()) return tryOr(() => lookAt(realpathSync.native(path)), { state: MISSING });
+  // New files in a folder are no change of the folder itself.
+  if (!status?.isFile()) return { status, state: status ? 'no file' : MISSING };
+  // A mere reader leaves an empty log, and may change its owner.
+  const log = statusOf(`${path}-wal`);
+  const logState = log?.size ? ` ${log.size} ${log.mtimeNs}` : '';
+  // Unlike the time of modification, the time of change cannot be set back.
+  return { status, state: `${status.size} ${status.ino} ${status.ctimeNs}${logState}`, logState };
+}
+
+/** @param known - an earlier fingerprint of the file, which is returned if it still holds */
 export function fingerprintOf(path: string, aspect: Aspect, known?: Fingerprint): Fingerprint {
   if (aspect === 'link') return { hash: tryOr(() => hashOf(readlinkSync(path))) ?? MISSING, stamp: '' };
   if (aspect === 'names' || aspect === 'tree') {
     const names = tryOr(() => readdirSync(path, { recursive: aspect === 'tree' }));
     return { hash: names ? hashOf(names.sort().join('\0')) : MISSING, stamp: '' };
   }
-  const status = statusOf(path);
+  const { status, state, logState } = lookAt(path);
+  if (state === known?.stamp || state === known?.hash) return known;
   // Reading a pipe would take its content from the worker.
-  if (!status?.isFile()) return { hash: status ? 'no file' : MISSING, stamp: '' };
-  const stamp = Date.now() - Number(status.ctimeMs) < TICK_MS ? '' : stampOf(status);
-  if (stamp && stamp === known?.stamp) return known;
-  if (status.size > MAX_HASHED_BYTES) return { hash: stampOf(status), stamp };
-  // Closing a file drops all locks that this process has on it, and another client could then delete SQLite's log.
-  if (statusOf(`${path}-wal`)) return { hash: OPEN_DATABASE, stamp: '' };
-  const contentHash = tryOr(() => (aspect === 'module' ? hashOfModule(path) : hashOfFile(path)));
-  return contentHash ? { hash: contentHash, stamp } : { hash: 'unreadable', stamp: '' };
+  if (aspect === 'status' || !status?.isFile() || status.size > MAX_HASHED_BYTES) return { hash: state, stamp: '' };
+  const stamp = Date.now() - Number(status.ctimeMs) < TICK_MS ? state + TOO_NEW : state;
+  const contentHash = tryOr(() => (aspect === 'module' ? hashOfModule : hashOfFile)(chunksOf(path, status)));
+  return contentHash ? { hash: contentHash + logState, stamp } : { hash: state, stamp: '' };
 }
 
 /** 132 bits of SHA-256 keep the table small. */
@@ -63,22 +84,14 @@ const HASH_LENGTH = 22;
 
 const hashOf = (content: string | Uint8Array): string => hash('sha256', content, 'base64').slice(0, HASH_LENGTH);
 
-/** Latin-1 keeps all other bytes as they are. */
-const hashOfModule = (path: string): string =>
-  hashOf(Buffer.from(readFileSync(path, 'latin1').replaceAll('\r\n', '\n'), 'latin1'));
+function hashOfModule(chunks: Iterable<Buffer>): string {
+  // Latin-1 keeps all other bytes as they are.
+  const text = Array.from(chunks, (bytes) => bytes.toString('latin1')).join('');
+  return hashOf(Buffer.from(text.replaceAll('\r\n', '\n'), 'latin1'));
+}
 
-let chunk: Buffer | undefined;
-
-function hashOfFile(path: string): string {
-  chunk ??= Buffer.allocUnsafe(2 ** 18);
+function hashOfFile(chunks: Iterable<Buffer>): string {
   const content = createHash('sha256');
-  const file = openSync(path, 'r');
-  try {
-    for (let length = readSync(file, chunk); length > 0; length = readSync(file, chunk)) {
-      content.update(chunk.subarray(0, length));
-    }
-  } finally {
-    closeSync(file);
-  }
+  for (const bytes of chunks) content.update(bytes);
   return content.digest('base64').slice(0, HASH_LENGTH);
 }

@@ -19,6 +19,15 @@ PRAGMA user_version = 3;`,
   PRIMARY KEY (name, path, kind, hash)
 ) WITHOUT ROWID;
 PRAGMA user_version = 4;`,
+  // Those rows would make a run open databases. The job lacks `recordsFiles`, so an incremental run executes all tasks.
+  `DELETE FROM files;
+CREATE TABLE readers (
+  seq INTEGER REFERENCES outcomes ON DELETE CASCADE,
+  name TEXT,
+  path TEXT,
+  PRIMARY KEY (seq, name, path)
+) WITHOUT ROWID;
+PRAGMA user_version = 5;`,
 ];
 
 /** Returns the SQL that turns a journal of this format into a current one. It is empty if there is nothing to do. */

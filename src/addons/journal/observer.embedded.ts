@@ -208,7 +208,7 @@ observeFileSystem();
 
 export const wrapSolver: WorkerPreload['wrapSolver'] = (solve) => (value, context) => {
   if (!reporter.isActive) return solve(value, context);
-  const task = unobserved(() => reporter.begin(value));
+  const task = unobserved(() => reporter.begin(value, context.taskId));
   context.beforeOutcome = [...(context.beforeOutcome ?? []), () => quietly(() => reporter.end(task))];
   return reporter.context.run(task, () => {
     const result = solve(value, context);

@@ -30,6 +30,8 @@ export interface FileReport extends Partial<Fingerprint> {
   readonly isRelative: boolean;
   /** The string by which the task names the file, or else empty. */
   readonly name: string;
+  /** The pool's id of the task that names the file. */
+  readonly taskId?: number | undefined;
 }
 
 export const logPathOf = (journal: string): string => `${journal}.reads`;

@@ -7,7 +7,7 @@ import type { JobIdentity } from './job-identity.js';
 
 /** "RGJL" in ASCII. It distinguishes a journal from other SQLite databases. */
 export const APPLICATION_ID = 0x52474a4c;
-export const SCHEMA_VERSION = 4;
+export const SCHEMA_VERSION = 5;
 
 /** Users query these tables, so the manual lists them, and a change needs a new version and a migration. */
 export const SCHEMA: string = `
@@ -43,6 +43,12 @@ CREATE TABLE files (
   stamp TEXT NOT NULL,
   checksum INTEGER NOT NULL,
   PRIMARY KEY (name, path, kind, hash)
+) WITHOUT ROWID;
+CREATE TABLE readers (
+  seq INTEGER REFERENCES outcomes ON DELETE CASCADE,
+  name TEXT,
+  path TEXT,
+  PRIMARY KEY (seq, name, path)
 ) WITHOUT ROWID;
 CREATE TABLE meta (key TEXT PRIMARY KEY, value TEXT NOT NULL, checksum INTEGER NOT NULL);`;
 
@@ -105,7 +111,7 @@ interface JobVersion {
   /** This or an earlier run had the option `incremental`. */
   readonly isIncremental?: boolean | undefined;
   /** The table `files` has what the workers have read for all outcomes. */
-  readonly isObserved?: boolean | undefined;
+  readonly recordsFiles?: boolean | undefined;
   readonly hasEndedByFailure?: boolean | undefined;
   /** How many tasks had a result after the last complete incremental run. It outlasts a change of the version. */
   readonly resultCount?: number | undefined;

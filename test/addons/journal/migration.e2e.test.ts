@@ -1,4 +1,5 @@
 import {
+  appendFileSync,
   chmodSync,
   cpSync,
   readFileSync,
@@ -26,6 +27,8 @@ it.each(FORMATS)('the command lists the failures of format %i, and resumes with 
   const read = (name: string): Buffer => readFileSync(join(home, name));
   const [journal, dead] = [read('command.journal'), read('command.dead')];
 
+  // Up to format 4, a killed run has left its lines in the output itself. Since then, it leaves only a draft.
+  appendFileSync(join(home, 'command.output'), '');
   renameSync(join(home, 'command.output'), join(home, 'target'));
   symlinkSync('target', join(home, 'command.output'));
   chmodSync(join(home, 'target'), 0o640);

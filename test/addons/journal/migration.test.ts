@@ -8,7 +8,7 @@ import { describe, expect, it, onTestFinished, vi } from 'vitest';
 import { Database } from '../../../src/addons/journal/connection.js';
 import { SCHEMA_VERSION } from '../../../src/addons/journal/schema.js';
 import { INCREMENTAL, JOBS, nameOf, richValue, solve } from '../../fixtures/journals/jobs.mjs';
-import { allRunAgain, incrementalProject } from '../../support/incremental-project.js';
+import { allRunAgain, incrementalProject, NOT_RECORDED } from '../../support/incremental-project.js';
 import { copyJournal, folder, sql } from '../../support/journaled.js';
 import { fixture } from '../../support/pools.js';
 
@@ -130,7 +130,7 @@ describe.each(FORMATS)('a journal of format %i', (format) => {
 describe('an incremental journal', () => {
   const { files, scheduler, options } = INCREMENTAL;
 
-  it.each(FORMATS.slice(3))('of format %i runs a task only after an edit', async (format) => {
+  it.each(FORMATS.slice(4))('of format %i runs a task only after an edit', async (format) => {
     const { build, write, path, takeWarnings } = incrementalProject(files);
     cpSync(join(FIXTURES, `format-${format}`, 'incremental.journal'), path);
     const rebuild = () => build(scheduler, { journal: options });
@@ -142,12 +142,24 @@ describe('an incremental journal', () => {
     expect(takeWarnings()).toEqual([allRunAgain('the worker has read missing.txt, which has changed')]);
   });
 
-  it.each([false, true])('of format 3 runs its tasks once more, and says why, with force: %s', async (force) => {
+  it.each([
+    [3, false],
+    [3, true],
+    [4, false],
+    [4, true],
+  ])('of format %i runs its tasks once more, and says why, with force: %s', async (format, force) => {
     const { build, path, takeWarnings } = incrementalProject(files);
-    cpSync(join(FIXTURES, 'format-3', 'incremental.journal'), path);
+    cpSync(join(FIXTURES, `format-${format}`, 'incremental.journal'), path);
     const rebuild = () => build(scheduler, { journal: { ...options, force } });
     expect([await rebuild(), await rebuild()]).toEqual([['page a!2', 'page b!2'], []]);
-    expect(takeWarnings()).toEqual([allRunAgain('an earlier run has not recorded which files it read')]);
+    expect(takeWarnings()).toEqual([allRunAgain(NOT_RECORDED)]);
+  });
+
+  it('of format 4 loses only its rows of files if a run resumes it without incremental', async () => {
+    const { build, path } = incrementalProject(files);
+    cpSync(join(FIXTURES, 'format-4', 'incremental.journal'), path);
+    const results = await build(scheduler, { journal: { ...options, incremental: false } });
+    expect([results, sql(path, 'SELECT count(*) FROM files')]).toEqual([[], [[0]]]);
   });
 });
 
@@ -174,7 +186,7 @@ describe.each(FORMATS.slice(0, -1))('the migration from format %i', (format) => 
   it('leaves the old format if any statement fails, and the next run makes up for it', async () => {
     const steps: string[] = [];
     const stopListing = beforeEachStatement((statement) => {
-      if (/^(CREATE|DROP|ALTER|PRAGMA user_version)/.test(statement)) steps.push(statement);
+      if (/^(CREATE|DROP|ALTER|DELETE FROM files|PRAGMA user_version)/.test(statement)) steps.push(statement);
     });
     await run(storedJournal(format, 'ids'), 'ids');
     stopListing();

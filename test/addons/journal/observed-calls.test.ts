@@ -28,8 +28,6 @@ describeOnPosix.each([
     const journalPath = join(folder(), 'job.journal');
     const write = (name: string, text: string): void => writeFileSync(join(home, name), text);
     for (const name of [...calls.files, ...calls.logs]) write(name, 'old');
-    // An empty file is a database, which its task changes.
-    write('results.db', '');
     for (const name of calls.folders) {
       mkdirSync(join(home, name));
       write(`${name}/old.txt`, 'old');

@@ -1,9 +1,10 @@
 // Which tasks of an incremental job run again when a file changes that its workers have read.
 import { cpSync, mkdirSync, mkdtempDisposableSync, renameSync, rmSync, symlinkSync } from 'node:fs';
+import { open } from 'node:fs/promises';
 import { join } from 'node:path';
 import { pathToFileURL } from 'node:url';
 import { describe, expect, it } from 'vitest';
-import { allRunAgain, incrementalProject, workerOf } from '../../support/incremental-project.js';
+import { allRunAgain, incrementalProject, NOT_RECORDED, workerOf } from '../../support/incremental-project.js';
 import { sql } from '../../support/journaled.js';
 import { temporaryFolder } from '../../support/programs.js';
 
@@ -149,6 +150,34 @@ describe('a file that a task names', () => {
   });
 });
 
+describe('many files with one name', () => {
+  const POSTS = Array.from({ length: 40 }, (_, id) => ({ id, name: 'index.md' }));
+  const pathOf = (id: number): string => `posts/${id}/en/index.md`;
+  const blog = (solver: string) =>
+    incrementalProject({
+      'worker.mjs': workerOf(solver),
+      ...Object.fromEntries(POSTS.map(({ id }) => [pathOf(id), `post ${id}`])),
+    });
+
+  it('each count as they are when their own task comes, as after a download', async () => {
+    const { build, write } = blog("({ id, name }) => read('posts/' + id + '/en/' + name)");
+    await build(POSTS);
+    async function* downloading() {
+      for (const post of POSTS) {
+        if (post.id % 15 === 14) write({ [pathOf(post.id)]: `new ${post.id}` });
+        yield post;
+      }
+    }
+    expect([await build(POSTS), await build(downloading)]).toEqual([[], ['new 14', 'new 29']]);
+  });
+
+  it('run a task again that has used none of them, because any could be its own', async () => {
+    const { build } = blog("({ id, name }) => (id === 0 ? 'draft' : read('posts/' + id + '/en/' + name))");
+    await build(POSTS);
+    expect(await build(POSTS)).toEqual(['draft']);
+  });
+});
+
 describe('all tasks run again, and one line names the file,', () => {
   it('after the edit of a shared file, a module, a package or its manifest', async () => {
     const { build, write, takeWarnings } = incrementalProject(SITE);
@@ -218,6 +247,23 @@ describe('content decides, so nothing runs again', () => {
     expect(await copy.build(PAGES)).toEqual([]);
     copy.write({ 'pages/b.txt': 'B' });
     expect(await copy.build(PAGES)).toEqual(['B old 1 1']);
+  });
+
+  it('after a checkout, if the worker looks at its files before it reads them', async () => {
+    const solver = "(page) => ['title.txt', 'pages/' + page].map((name) => fs.existsSync(at(name)) && read(name))";
+    const site = { ...SITE, 'worker.mjs': workerOf(solver) };
+    const { build, write } = incrementalProject(site);
+    await build(PAGES);
+    write(site);
+    expect(await build(PAGES)).toEqual([]);
+  });
+
+  it('after a checkout, if the process has a file open meanwhile', async () => {
+    const { build, write, at } = incrementalProject(SITE);
+    await using title = await open(at('title.txt'));
+    await build(PAGES);
+    write(SITE);
+    expect([await build(PAGES), await title.readFile('utf8')]).toEqual([[], 'old']);
   });
 
   it('in a copy, until a file of the original changes whose full path is a task', async () => {
@@ -338,6 +384,6 @@ describe('force', () => {
     await build(['a.txt']);
     await build(PAGES, { journal: { incremental: false } });
     expect(await build(PAGES, { journal: { force: true } })).toEqual(['a old 1 1', 'b old 1 1']);
-    expect(takeWarnings()).toEqual([allRunAgain('an earlier run has not recorded which files it read')]);
+    expect(takeWarnings()).toEqual([allRunAgain(NOT_RECORDED)]);
   });
 });

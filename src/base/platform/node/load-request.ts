@@ -16,6 +16,7 @@ export interface LoadRequest {
 
 /** The context of a task, as a preload sees it. */
 export interface TaskHooks {
+  readonly taskId: number;
   /** These are called when the task has ended, before its outcome is sent. */
   beforeOutcome?: readonly (() => void)[] | undefined;
 }
