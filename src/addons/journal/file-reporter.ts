@@ -8,7 +8,7 @@ import { fileURLToPath } from 'node:url';
 import { tryOr } from '../../utils/try-or.js';
 import { type Aspect, type Fingerprint, fingerprintOf, lookAt, MISSING, statusOf } from './fingerprint.js';
 import type { FileReport, ObserverOptions } from './read-log.js';
-import { stringsOf, tailOf } from './task-strings.js';
+import { MAX_PATH_LENGTH, stringsOf, tailOf } from './task-strings.js';
 
 // These are taken before they are wrapped.
 const { constants, fstatSync, openSync, readdirSync, writeSync } = fs;
@@ -53,6 +53,8 @@ export class FileReporter {
   private readonly scratchFolders = new Set(['tsx', 'tsx-cache'].map((name) => join(tmpdir(), `${name}-${USER}`)));
   /** The reads since the last outcome. An edit may have come between the fingerprint and the read itself. */
   private readonly unconfirmed = new Map<string, [FileUse, Aspect]>();
+  /** The versions that earlier tasks have read of the files that they named, by that name and then by their key. */
+  private readonly readEarlier = new Map<string, Map<string, [FileUse, Aspect, Fingerprint]>>();
   private unsent = '';
   /** Opened at the first outcome. Until the pool sends tasks, the file may be that of another run. */
   private log: number | undefined;
@@ -115,6 +117,7 @@ export class FileReporter {
     // The journal drops what it knows of the file, so a later read has to be reported again.
     this.reported.delete(keyOf(file, 'content'));
     this.unconfirmed.delete(keyOf(file, 'content'));
+    this.readEarlier.get(file.name)?.delete(keyOf(file, 'content'));
     this.report(file, how === 'remove' ? how : 'write');
     if (how !== 'remove') return;
     // Of the files in a removed folder, the journal drops only those that no task names.
@@ -144,6 +147,7 @@ export class FileReporter {
   end(task: ObservedTask): void {
     if (!this.running.delete(task)) return;
     for (const file of task.files.values()) this.reportNamed(file);
+    this.shareKeptFiles(task);
     for (const [file, aspect] of this.unconfirmed.values()) this.reportVersion(file, aspect);
     this.unconfirmed.clear();
     try {
@@ -171,22 +175,43 @@ export class FileReporter {
     else this.report(file, 'created');
   }
 
+  /**
+   * If a task does not read what an earlier one has read by the same name, the worker may keep the content. Then any task
+   * may depend on it, as a page does on the layout that its own extends.
+   */
+  private shareKeptFiles(task: ObservedTask): void {
+    const usedNames = new Set(task.files.values().map((file) => file.use && file.name));
+    for (const name of task.strings) {
+      if (usedNames.has(name)) continue;
+      for (const [{ path, isRelative }, aspect, version] of this.readEarlier.get(name)?.values() ?? []) {
+        this.report({ path, isRelative, name: '' }, aspect, version);
+      }
+      this.readEarlier.delete(name);
+    }
+  }
+
   private reportRead(file: FileUse, aspect: Aspect): void {
-    this.reportVersion(file, aspect);
-    this.unconfirmed.set(keyOf(file, aspect), [file, aspect]);
+    const key = keyOf(file, aspect);
+    const version = this.reportVersion(file, aspect);
+    this.unconfirmed.set(key, [file, aspect]);
+    if (file.name) this.readEarlier.getOrInsert(file.name, new Map()).set(key, [file, aspect, version]);
   }
 
   /**
    * Reports a version once, or once for each task that names the file. Each read checks it again, because an edit during
    * the run could be undone afterwards.
    */
-  private reportVersion(file: FileUse, aspect: Aspect, use: FileReport['use'] = aspect): void {
+  private reportVersion(file: FileUse, aspect: Aspect, use: FileReport['use'] = aspect): Fingerprint {
     const key = keyOf(file, use);
     const known = this.reported.get(key);
     const version = fingerprintOf(file.path, aspect, known);
-    if (this.reported.size === MAX_REMEMBERED) this.reported.clear();
+    if (this.reported.size === MAX_REMEMBERED) {
+      this.reported.clear();
+      this.readEarlier.clear();
+    }
     this.reported.set(key, { ...version, taskId: file.taskId });
     if (version.hash !== known?.hash || file.taskId !== known.taskId) this.report(file, use, version);
+    return version;
   }
 
   /** Returns a file as the running task knows it, or without a name. Undefined if it does not count. */
@@ -211,6 +236,8 @@ export class FileReporter {
   }
 
   private resolve(given: string): string | undefined {
+    // A function that accepts a path or a whole document may ask whether the document exists.
+    if (given.length > MAX_PATH_LENGTH) return undefined;
     const path = resolve(given);
     const { journal } = this.options;
     const isOfJournal = path.startsWith(journal) && /^(-wal|-shm|\.lock|\.reads)?$/.test(path.slice(journal.length));

@@ -44,8 +44,7 @@ export function* forgetAbsentTasks(run: JournalRun): Steps {
   yield* run.forgetInSteps(absent);
   settings.onForget?.(absent.length);
   if (dependencies) {
-    // No task of this run has named one, so no outcome is left that does.
-    dependencies.giveUpMissingFiles();
+    dependencies.giveUpOldVersions();
     yield* run.updateFiles(dependencies);
   }
   yield* journal.compact(resultCount);

@@ -7,10 +7,10 @@ import { AsyncLocalStorage } from 'node:async_hooks';
 import fs from 'node:fs';
 import { createRequire, findPackageJSON, registerHooks, syncBuiltinESMExports } from 'node:module';
 import { dirname, join, resolve } from 'node:path';
-import { fileURLToPath } from 'node:url';
+import { fileURLToPath, pathToFileURL } from 'node:url';
 import { isGeneratorObject } from 'node:util/types';
 import { toFlags } from '../../base/platform/node/flags.js';
-import type { WorkerPreload } from '../../base/platform/node/load-request.js';
+import { currentLoader, type WorkerPreload } from '../../base/platform/node/load-request.js';
 import { tryOr } from '../../utils/try-or.js';
 import { FileReporter } from './file-reporter.js';
 import { fingerprintOf, statusOf, UNKNOWN } from './fingerprint.js';
@@ -99,13 +99,54 @@ function noteOpen(path: string, flags: unknown): void {
   else reporter.read(path);
 }
 
-/** Node copies a folder natively. */
-function noteCopied(path: string): void {
+/** Node copies a folder natively. With a `filter`, it lists each folder through the wrappers. */
+function noteCopied(path: string, _target: unknown, options: unknown): void {
+  if (Object(options).filter) return;
   reporter.read(path);
   if (!statusOf(path)?.isDirectory()) return;
   reporter.read(path, 'tree');
   const names = tryOr(() => fs.readdirSync(path, { recursive: true, encoding: 'utf8' }), []);
   for (const name of names) reporter.read(join(path, name));
+}
+
+/** Of a copy with a `filter`, only the files that it accepts count. */
+function observeFilteredCopies(): void {
+  wrap('cp', (original, self, [source, target, options, ...rest]) => {
+    const { filter } = Object(options);
+    function notingFilter(from: string, to: string): unknown {
+      function note(isAccepted: unknown): unknown {
+        if (isAccepted) {
+          quietly(() => reporter.read(from));
+          quietly(() => reporter.write(to));
+        }
+        return isAccepted;
+      }
+      const answer = filter(from, to);
+      return answer instanceof Promise ? answer.then(note) : note(answer);
+    }
+    const passed = typeof filter === 'function' ? { ...(options as object), filter: notingFilter } : options;
+    return Reflect.apply(original, self, [source, target, passed, ...rest]);
+  });
+}
+
+/** Only a database that is opened with `readOnly` is an input. Any other may be the job's destination. */
+function observeDatabases(): void {
+  // `syncBuiltinESMExports` leaves this module out, so it has to be changed before its first `import`.
+  const sqlite = process.getBuiltinModule('node:sqlite');
+  const Database = new Proxy(sqlite.DatabaseSync, {
+    construct(original, args, target) {
+      // An invalid location must fail with the error of Node.
+      if (args[1]?.readOnly) quietly(() => tryOr(() => reporter.read(databaseFileOf(args[0]), 'status')));
+      return Reflect.construct(original, args, target);
+    },
+  });
+  Object.assign(sqlite, { Database, DatabaseSync: Database });
+}
+
+/** SQLite also accepts a URI, which may be relative, such as `file:rates.db?immutable=1`. */
+function databaseFileOf(location: unknown): string {
+  const given = pathOf(location) ?? '';
+  return given.startsWith('file:') ? fileURLToPath(new URL(given, pathToFileURL('./'))) : given;
 }
 
 function observeFileSystem(): void {
@@ -122,6 +163,7 @@ function observeFileSystem(): void {
   observe('rm rmdir rename', (path) => reporter.write(path, 'remove'));
   observe('copyFile cp rename link symlink', (path) => reporter.write(path), 1);
   observeTemporaryFolders();
+  observeFilteredCopies();
   syncBuiltinESMExports();
   const { loadEnvFile } = process;
   process.loadEnvFile = (path = '.env') => {
@@ -130,14 +172,26 @@ function observeFileSystem(): void {
   };
 }
 
-/**
- * Reports the files that decide where an import leads. One that is missing may be there next time, and an update may
- * move the link to a package, and leave the old files in place.
- */
+const checkedForLinks = new Set<string>();
+
+/** Reports the links on the way to a file. An update may move one, and leave the old files in place. */
+function noteLinks(path: string): void {
+  for (let at = path; !checkedForLinks.has(at); at = dirname(at)) {
+    checkedForLinks.add(at);
+    if (!tryOr(() => fs.lstatSync(at, { throwIfNoEntry: false })?.isSymbolicLink())) continue;
+    reporter.load(at, 'link');
+    noteLinks(resolve(fs.realpathSync.native(dirname(at)), fs.readlinkSync(at)));
+  }
+}
+
+/** Reports the files and links that decide where an import leads. A file that is missing may be there next time. */
 function noteSignposts(specifier: string, parent: string, isFound: boolean): void {
   if (/^(\.\.?(\/|$)|\/|file:)/.test(specifier)) {
     const path = fileURLToPath(new URL(specifier, parent));
     for (const ending of ['', ...(isFound ? [] : GUESSED_ENDINGS)]) reporter.load(path + ending);
+    // Stored paths start from the worker's real file, so they follow the links to that one.
+    if (path === fileURLToPath(currentLoader()?.url as URL)) return;
+    for (const ending of ['', ...GUESSED_ENDINGS]) noteLinks(path + ending);
     return;
   }
   const [name] = /^(@[^/]+\/)?[^/:#]+(?=\/|$)/.exec(specifier) ?? [];
@@ -146,6 +200,7 @@ function noteSignposts(specifier: string, parent: string, isFound: boolean): voi
     reporter.load(manifest);
     if (!statusOf(manifest)) continue;
     reporter.load(join(folder, name as string), 'link');
+    noteLinks(join(folder, specifier));
     return;
   }
   // What remains is a `#name`, or a package that imports itself.
@@ -205,6 +260,7 @@ function noteEnvFiles(): void {
 unobserved(noteEnvFiles);
 unobserved(observeModules);
 observeFileSystem();
+observeDatabases();
 
 export const wrapSolver: WorkerPreload['wrapSolver'] = (solve) => (value, context) => {
   if (!reporter.isActive) return solve(value, context);

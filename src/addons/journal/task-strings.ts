@@ -5,7 +5,7 @@ import { forEachMember } from '../../base/serialization/object-graph.js';
 import { isObject } from '../../utils/is-object.js';
 
 /** No longer string is a path. */
-const MAX_PATH_LENGTH = 4096;
+export const MAX_PATH_LENGTH = 4096;
 
 /** Returns the strings of a task, at any depth. */
 export function stringsOf(task: unknown): string[] {

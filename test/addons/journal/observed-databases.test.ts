@@ -1,8 +1,10 @@
 // An incremental job leaves the locks of a database alone, and notices when the database changes.
 import { spawnSync } from 'node:child_process';
+import { symlinkSync } from 'node:fs';
 import { DatabaseSync } from 'node:sqlite';
 import { describe, expect, it } from 'vitest';
 import { allRunAgain, incrementalProject, workerOf } from '../../support/incremental-project.js';
+import { itOnPosix } from '../../support/posix.js';
 
 const SQLITE = "import { DatabaseSync } from 'node:sqlite';";
 
@@ -99,13 +101,55 @@ describe('a database that a task names', () => {
   });
 });
 
-it('names the database of the job in its warning, if a worker looks at it', async () => {
+it.each([
+  ['a worker looks at it', 'the worker has read'],
+  ['they name it', 'each of them names'],
+])("names the job's own database, if all tasks run again because %s", async (cause, reason) => {
   const { build, at, takeWarnings } = incrementalProject({
     'worker.mjs': workerOf("() => fs.existsSync(at('shop.db'))"),
   });
+  const tasks = [1, 2].map((id) => (cause === 'they name it' ? [id, at('shop.db')] : id));
   execute(at('shop.db'), 'CREATE TABLE orders (id)');
-  await build([1, 2]);
+  await build(tasks);
   execute(at('shop.db'), 'INSERT INTO orders VALUES (1)');
-  expect(await build([1, 2])).toEqual([true, true]);
-  expect(takeWarnings()).toEqual([allRunAgain('the worker has read shop.db, which has changed')]);
+  expect(await build(tasks)).toEqual([true, true]);
+  expect(takeWarnings()).toEqual([allRunAgain(`${reason} shop.db, which has changed`)]);
+});
+
+describe('a database that no task names', () => {
+  function lookup(opening: string) {
+    const head = `${SQLITE}\nimport { Database } from 'node:sqlite';`;
+    const solver = `() => { using database = ${opening}; return database.prepare('SELECT * FROM rates').get().percent; }`;
+    return incrementalProject({ 'worker.mjs': workerOf(solver, head) });
+  }
+
+  it.each([
+    ['a path', "new DatabaseSync(at('rates.db'), { readOnly: true })"],
+    ['a URL', "new Database(new URL('rates.db', import.meta.url), { readOnly: true })"],
+    ['a URI', "new Database(new URL('rates.db?cache=private', import.meta.url).href, { readOnly: true })"],
+  ])('counts if it is opened with readOnly and %s', async (_, opening) => {
+    const { build, at } = lookup(opening);
+    execute(at('rates.db'), 'CREATE TABLE rates (percent); INSERT INTO rates VALUES (19)');
+    expect([await build([1]), await build([1])]).toEqual([[19], []]);
+    execute(at('rates.db'), 'UPDATE rates SET percent = 21');
+    expect(await build([1])).toEqual([21]);
+  });
+
+  itOnPosix('counts with the log beside the file that its link leads to', async () => {
+    const { build, at } = lookup("new DatabaseSync(at('rates.db'), { readOnly: true })");
+    using rates = new DatabaseSync(at('2027.db'));
+    rates.exec('PRAGMA journal_mode = WAL; CREATE TABLE rates (percent); INSERT INTO rates VALUES (19)');
+    symlinkSync('2027.db', at('rates.db'));
+    await build([1]);
+    rates.exec('UPDATE rates SET percent = 21');
+    expect(await build([1])).toEqual([21]);
+  });
+
+  it("does not count if it is opened for writing, because it may be the job's destination", async () => {
+    const { build, at } = lookup("new DatabaseSync(at('rates.db'))");
+    execute(at('rates.db'), 'CREATE TABLE rates (percent); INSERT INTO rates VALUES (19)');
+    await build([1]);
+    execute(at('rates.db'), 'UPDATE rates SET percent = 21');
+    expect(await build([1])).toEqual([]);
+  });
 });

@@ -4,7 +4,13 @@ import { open } from 'node:fs/promises';
 import { join } from 'node:path';
 import { pathToFileURL } from 'node:url';
 import { describe, expect, it } from 'vitest';
-import { allRunAgain, incrementalProject, NOT_RECORDED, workerOf } from '../../support/incremental-project.js';
+import {
+  allRunAgain,
+  type BuildOptions,
+  incrementalProject,
+  NOT_RECORDED,
+  workerOf,
+} from '../../support/incremental-project.js';
 import { sql } from '../../support/journaled.js';
 import { temporaryFolder } from '../../support/programs.js';
 
@@ -71,6 +77,20 @@ describe('a file that a task names', () => {
     await build(PAGES);
     write({ 'pages/a.txt': 'A' });
     expect(await build(PAGES)).toEqual(['A', 'A']);
+  });
+
+  it('runs all tasks again if the worker keeps it for a later task that names it', async () => {
+    const head = 'const cache = new Map();';
+    const solver = `function render({ layout }) {
+      const text = cache.getOrInsertComputed(layout, read);
+      return text.startsWith('extends ') ? 'post in ' + render({ layout: text.slice(8) }) : text;
+    }`;
+    const files = { 'worker.mjs': workerOf(solver, head), 'base.html': 'old', 'post.html': 'extends base.html' };
+    const { build, write } = incrementalProject(files);
+    const pages = ['base.html', 'base.html', 'post.html'].map((layout, id) => ({ id, layout }));
+    await build(pages);
+    write({ 'base.html': 'new' });
+    expect([await build(pages), await build(pages)]).toEqual([['new', 'new', 'post in new'], []]);
   });
 
   it('runs a failed task again once the file is there, and a finished one once it is gone', async () => {
@@ -221,6 +241,52 @@ describe('all tasks run again, and one line names the file,', () => {
     expect(await build(['a'])).toEqual([2]);
   });
 
+  it.each([
+    ['its link', 'current'],
+    ['the link behind its link', 'stable'],
+  ])('if an import leads through a folder, and %s has moved', async (_, moved) => {
+    const { build, at, takeWarnings } = incrementalProject({
+      'worker.mjs': workerOf('() => rate', "import { rate } from './current/index.mjs';"),
+      ...Object.fromEntries([1, 2].map((n) => [`current-${n}/index.mjs`, "export * from './rate.mjs';"])),
+      ...Object.fromEntries([1, 2].map((n) => [`current-${n}/rate.mjs`, `export const rate = ${n};`])),
+    });
+    symlinkSync(at('current-1'), at('stable'), 'junction');
+    symlinkSync(at('stable'), at('current'), 'junction');
+    expect([await build(['a']), await build(['a'])]).toEqual([[1], []]);
+    rmSync(at(moved));
+    symlinkSync(at('current-2'), at(moved), 'junction');
+    expect(await build(['a'])).toEqual([2]);
+    expect(takeWarnings()).toEqual([allRunAgain(`the worker has read ${moved}, which has changed`)]);
+  });
+
+  describe('if the scheduler downloads a shared file', () => {
+    function nightsOfSite() {
+      const site = incrementalProject(SITE);
+      const night = (title: string, options?: BuildOptions, newPages: string[] = []) =>
+        site.build(function* () {
+          site.write({ 'title.txt': title });
+          yield* [...newPages, ...PAGES];
+        }, options);
+      return { ...site, night };
+    }
+
+    it('that has changed, and only in that run', async () => {
+      const { night, write, takeWarnings } = nightsOfSite();
+      write({ 'pages/c.txt': 'c' });
+      expect([await night('old'), await night('old')]).toEqual([['a old 1 1', 'b old 1 1'], []]);
+      expect(await night('new', {}, ['c.txt'])).toEqual(['c new 1 1', 'a new 1 1', 'b new 1 1']);
+      expect(await night('new')).toEqual([]);
+      expect(takeWarnings()).toEqual([allRunAgain('the worker has read title.txt, which has changed')]);
+    });
+
+    it('unless force accepts it', async () => {
+      const { night, takeWarnings } = nightsOfSite();
+      await night('old');
+      expect([await night('new', { journal: { force: true } }), await night('new')]).toEqual([[], []]);
+      expect(takeWarnings()).toEqual([]);
+    });
+  });
+
   it('if a missing file appears or a listing changes, but not if a file changes that was only listed', async () => {
     const solver = "() => fs.existsSync(at('draft')) + ' ' + fs.readdirSync(at('pages')).length";
     const { build, write, takeWarnings } = incrementalProject({ ...SITE, 'worker.mjs': workerOf(solver) });
@@ -283,6 +349,17 @@ describe('content decides, so nothing runs again', () => {
     const moved = join(temporaryFolder(), 'moved');
     renameSync(home, moved);
     expect(await incrementalProject({}, moved).build(PAGES)).toEqual([]);
+  });
+
+  it('in a new release, if the worker is given through the link to it', async () => {
+    const releases = ['1', '2'].flatMap((n) => Object.entries(SITE).map(([name, text]) => [`${n}/${name}`, text]));
+    const { build, at } = incrementalProject(Object.fromEntries(releases));
+    const deploy = (release: string) => {
+      rmSync(at('current'), { force: true });
+      symlinkSync(at(release), at('current'), 'junction');
+      return build(PAGES, { worker: pathToFileURL(at('current/worker.mjs')), journal: { job: 'site' } });
+    };
+    expect([await deploy('1'), await deploy('2')]).toEqual([['a old 1 1', 'b old 1 1'], []]);
   });
 
   // Only Linux has a writable folder that is sure to lie far from the repository.
@@ -366,6 +443,30 @@ describe('a file that the job touches itself', () => {
     write({ table: 'a' });
     expect(await build([1])).toHaveLength(1);
   });
+});
+
+it.each(['fs.cpSync', 'fs.promises.cp'])('counts only the files that the filter of %s accepts', async (copy) => {
+  const solver = `async () => {
+    await ${copy}(at('theme'), at('copy'), { recursive: true, filter: (path) => !path.endsWith('.git') });
+    return Number(fs.existsSync(at('copy/new.html'))) + read('copy/page.html');
+  }`;
+  const theme = { 'theme/page.html': 'old', 'theme/.git/HEAD': 'mon' };
+  const { build, write } = incrementalProject({ 'worker.mjs': workerOf(solver), ...theme });
+  await build([1]);
+  write({ ...theme, 'theme/.git/HEAD': 'tue' });
+  expect(await build([1])).toEqual([]);
+  // From now on, the copy replaces a file.
+  for (const text of ['new', 'newer']) {
+    write({ 'theme/page.html': text });
+    expect([await build([1]), await build([1])]).toEqual([[`0${text}`], []]);
+  }
+  write({ 'theme/new.html': '' });
+  expect(await build([1])).toEqual(['1newer']);
+});
+
+it('lets a worker ask whether a whole document is a path', async () => {
+  const { build } = incrementalProject({ 'worker.mjs': workerOf("() => fs.existsSync('<p/>'.repeat(500_000))") });
+  expect(await build([1])).toEqual([false]);
 });
 
 describe('force', () => {
