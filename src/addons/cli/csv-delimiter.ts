@@ -22,6 +22,8 @@ export interface CsvOptions {
   readonly isTsv: boolean;
   /** Whether quotes enclose fields. Many files with tabs have no quoting, so by default there is doubt. */
   readonly quotes: 'trusted' | 'doubted' | 'none';
+  /** Whether a column other than the first may have values without a name. */
+  readonly allowsUnnamed: boolean;
   /** The number of the first line. */
   readonly firstLine: number;
 }
@@ -52,6 +54,7 @@ export async function readStart(blocks: LineBlocks, firstLine: number): Promise<
 /**
  * The delimiter is a tab if the header has one, or else the one with which most of the first rows fit the header, or in
  * a tie the most frequent in the header, where a comma before a space counts only if the first row has one too.
+ * But if each comma of the header is before a space, as in `Surname, name;City, country`, a semicolon wins their tie.
  *
  * @throws FormatError: the header does not tell the delimiter.
  */
@@ -70,6 +73,8 @@ export function delimiterOf(start: readonly InputLine[], { isTsv, quotes, firstL
   const frequency = (each: string): number => counted.split(each).length;
   const found = DELIMITERS.filter((each) => header.includes(each));
   const [best] = found.sort((a, b) => fitting(b) - fitting(a) || frequency(b) - frequency(a));
+  const mayBeProse = best === ',' && !/,(?! )/.test(header);
+  if (mayBeProse && !isTsv && found.includes(';') && fitting(';') === fitting(',')) return ';';
   if (best && !isTsv) return best;
   // This may be a single column with commas in its text, or a CSV file with the wrong name.
   if (best) throw new FormatError(`the header has "${best}", but no tab. ${TITLE_HINT}, even if it is tab`, firstLine);

@@ -35,6 +35,16 @@ describe('rearguard run on other formats than lines of JSON', () => {
     });
   });
 
+  it('stops at a value in a column without a name, unless --unnamed-columns allows it', async () => {
+    const folder = folderWith({ 'a.csv': 'id,,n\n1,EUR,2\n' });
+    expect(await runCommand(run('a.csv'), '', folder)).toMatchObject({
+      code: 2,
+      stdout: '',
+      stderr: expect.stringMatching(/a\.csv:2: column 2 .*--unnamed-columns/),
+    });
+    expect(await runCommand(run('a.csv --unnamed-columns'), '', folder)).toMatchObject({ code: 0, stdout: '"1"\n' });
+  });
+
   it('answers the first row of a pipe while the pipe is open', async () => {
     const { child, until, ended } = startCommand(run('--format tsv'), folderWith({}));
     child.stdin.write('id\tn\n1\t2\n');
