@@ -27,7 +27,10 @@ const counts$ = workerPool({
   async onOutcome(outcome) {
     if (outcome.status === 'cancelled') return;
     if (outcome.status === 'done') await save(outcome.value);
-    else console.error(`row ${outcome.task.id} has failed`);
+    else {
+      console.error(`row ${outcome.task.id} has failed`);
+      process.exitCode = 1;
+    }
     await database.query('UPDATE progress SET last_id = $1', [outcome.task.id]);
   },
 });

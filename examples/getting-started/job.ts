@@ -29,6 +29,9 @@ pool$
     mapAsync((rows) => appendFile('primes.csv', rows.join(''))),
   )
   .subscribe({
-    error: (error) => console.error(error),
+    error(error) {
+      console.error(error);
+      process.exitCode = 1;
+    },
     complete: () => console.log('Wrote primes.csv'),
   });

@@ -13,7 +13,4 @@ workerPool({ scheduler: [10, 100, 1_000], worker, ordered: true })
       return limit;
     }),
   )
-  .subscribe({
-    next: (limit) => console.log(`Saved ${limit}`),
-    error: (error) => console.error(error),
-  });
+  .subscribe((limit) => console.log(`Saved ${limit}`));

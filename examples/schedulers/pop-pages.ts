@@ -28,7 +28,10 @@ const counts$ = workerPool({
   onInterrupted: () => undefined,
   onOutcome({ status, task }) {
     if (status === 'cancelled') return putBack([task]);
-    if (status === 'failed') return console.error(`failed: ${task}`);
+    if (status === 'failed') {
+      process.exitCode = 1;
+      return console.error(`failed: ${task}`);
+    }
     // This stands in for a SIGTERM in the middle of a page.
     if (++saved === 5) counts$.drain({ waiting: 'cancel' });
   },

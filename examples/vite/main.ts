@@ -5,7 +5,12 @@ const output = document.querySelector('output') as HTMLOutputElement;
 
 defer(() => import('./primes.ts'))
   .pipe(switchMap(({ countPrimes }) => countPrimes()))
-  .subscribe(({ sum, progress }) => {
-    bar.value = progress;
-    output.textContent = `${sum} primes`;
+  .subscribe({
+    next({ sum, progress }) {
+      bar.value = progress;
+      output.textContent = `${sum} primes`;
+    },
+    error(error) {
+      output.textContent = String(error);
+    },
   });

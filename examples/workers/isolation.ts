@@ -9,7 +9,8 @@ console.log(await pool.run('a picture'));
 try {
   await pool.run('a broken picture');
 } catch (error) {
-  if (error instanceof WorkerLostError) console.log(`${error.task}: the worker ${error.reason}`);
+  if (!(error instanceof WorkerLostError)) throw error;
+  console.log(`${error.task}: the worker ${error.reason}`);
 }
 
 console.log(await pool.run('another picture'));

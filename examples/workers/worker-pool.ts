@@ -14,6 +14,5 @@ counts$.subscribe({
   next: (count) => {
     words += count;
   },
-  error: (error) => console.error(error),
   complete: () => console.log(`${words} words in ${texts.length} texts`),
 });

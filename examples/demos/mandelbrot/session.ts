@@ -105,7 +105,7 @@ export class Session {
         if (view === this.picture.view) this.cross(outcome.task);
         this.log.note(`the poisoned tile failed after ${outcome.attempts} attempts; no other tile was lost`, 'good');
       },
-      error: () => undefined,
+      error: (error: Error) => this.log.note(`the poisoned tile was stopped: ${error.message}`),
     });
   }
 

@@ -35,7 +35,7 @@ it('with an offset: a run after kill -9 continues at the first row that is not s
   await first.ended;
 
   const second = await startOne(Number.POSITIVE_INFINITY);
-  expect(await second.ended).toEqual({ code: 0, stdout: '', stderr: 'row 24 has failed\n' });
+  expect(await second.ended).toEqual({ code: 1, stdout: '', stderr: 'row 24 has failed\n' });
   expect([...consumers.saved.keys()]).toEqual(ids(130).filter((id) => id !== 24));
   expect(second.asked).toBe(109);
 });

@@ -1,3 +1,5 @@
+set -e
+
 # The page
 bun build page/main.js page/square.worker.js --outdir=dist/page
 

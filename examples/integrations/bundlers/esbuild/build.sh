@@ -1,3 +1,5 @@
+set -e
+
 # The page
 esbuild page/main.js page/square.worker.js --bundle --format=esm --outdir=dist/page
 

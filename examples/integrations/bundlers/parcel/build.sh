@@ -1,3 +1,5 @@
+set -e
+
 # The page
 parcel build page/index.html --target page
 

@@ -1,3 +1,5 @@
+set -e
+
 # The page
 vite build page --outDir ../dist/page
 

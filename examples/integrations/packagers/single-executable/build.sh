@@ -1,2 +1,4 @@
+set -e
+
 node build.js
 node --build-sea sea-config.json

@@ -1,2 +1,4 @@
+set -e
+
 cp page/main.jsx page/main.js
 node build.js

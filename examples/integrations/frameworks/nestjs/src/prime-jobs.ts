@@ -36,7 +36,10 @@ export class PrimeJobs implements OnApplicationBootstrap, OnApplicationShutdown 
       .forEach(() => {
         this.done++;
       })
-      .catch((error) => this.logger.error(error));
+      .catch((error) => {
+        this.logger.error(error);
+        process.exitCode = 1;
+      });
   }
 
   // Nest must wait here: it ends the process after this hook.
