@@ -255,3 +255,25 @@ describe('the failed teardown of a createPool', () => {
     expect([process.exitCode, warned]).toEqual([exitCode, []]);
   });
 });
+
+describe.each([undefined, new Error('enough')])('an abort with the reason %s', (reason) => {
+  type Job = (worker: typeof echo, signal: AbortSignal) => Observable<number>;
+  describe.each<[string, Job]>([
+    ['the pool', (worker, signal) => workerPool({ scheduler: ROWS, worker, ...SMALL, signal })],
+    [
+      'an earlier pool',
+      (worker, signal) =>
+        workerPool({ scheduler: ROWS, worker: echo, ...SMALL, signal }).pipe(solveWith(worker, SMALL)),
+    ],
+  ])('of %s', (_, job) => {
+    it.each([
+      ['sets the exit code if a teardown fails', unflushed, 1, [setsExitCode('REARGUARD_UNREPORTED_ERROR')]],
+      ['leaves the exit code alone otherwise', echo, undefined, []],
+    ])('%s', async (_, worker, exitCode, expected) => {
+      const warned = warnings();
+      const stop = new AbortController();
+      const ending = await endOf(job(worker, stop.signal).pipe(map(() => stop.abort(reason))));
+      expect([ending, process.exitCode, warned]).toEqual([stop.signal.reason, exitCode, expected]);
+    });
+  });
+});
