@@ -4,7 +4,7 @@ import { solveWith, workerPool } from 'rearguard';
 import { fileJournal } from 'rearguard/journal';
 import { inlineWorker } from 'rearguard/testing';
 import { count, lastValueFrom, type Observable, ReplaySubject, tap } from 'rxjs';
-import { describe, expect, it } from 'vitest';
+import { describe, expect, it, vi } from 'vitest';
 import { folder } from '../../support/journaled.js';
 import { warnings } from '../../support/warnings.js';
 
@@ -33,7 +33,7 @@ describe.each([{}, { incremental: true }])('a replay with %o', (journalOptions) 
   const TASKS = Array.from({ length: 5_000 }, (_, at) => at);
   const options = { worker, size: 1, queueCapacity: 16 };
 
-  function newJob() {
+  function newJob(onInterrupted?: () => void) {
     const path = join(folder(), 'job.journal');
     const journal = fileJournal(path, { id: String, replay: 'results', ...journalOptions });
     const pipes = {
@@ -42,7 +42,7 @@ describe.each([{}, { incremental: true }])('a replay with %o', (journalOptions) 
         return { pool$, results$: pool$.pipe(solveWith(worker, { size: 1, journal })) };
       },
       'its own pool'() {
-        const pool$ = workerPool({ ...options, scheduler: TASKS, journal });
+        const pool$ = workerPool({ ...options, scheduler: TASKS, journal, onInterrupted });
         return { pool$, results$: pool$ };
       },
       'a later pool'() {
@@ -58,21 +58,28 @@ describe.each([{}, { incremental: true }])('a replay with %o', (journalOptions) 
     };
   }
 
-  it.each(['an earlier pool', 'a later pool'] as const)('fails if drain() of %s cuts it short', async (drained) => {
-    warnings();
-    const run = newJob();
-    // A first run owes no stored result.
-    expect(await run(drained, 10)).toBeLessThan(5_000);
-    expect(await run(drained)).toBe(5_000);
-    const message = expect.stringContaining('job.journal had more results to emit');
-    await expect(run(drained, 10)).rejects.toMatchObject({ name: 'PoolClosedError', message });
-    expect(await run(drained)).toBe(5_000);
-  });
+  it.each(['an earlier pool', 'its own pool', 'a later pool'] as const)(
+    'fails if drain() of %s cuts it short',
+    async (drained) => {
+      warnings();
+      const run = newJob();
+      // A first run owes no stored result.
+      expect(await run(drained, 10)).toBeLessThan(5_000);
+      // Nor does one that has emitted them all.
+      expect(await run(drained, 3_000)).toBeLessThan(5_000);
+      expect(await run(drained)).toBe(5_000);
+      const message = expect.stringContaining('job.journal had more results to emit');
+      await expect(run(drained, 10)).rejects.toMatchObject({ name: 'PoolClosedError', message });
+      expect(await run(drained)).toBe(5_000);
+    },
+  );
 
-  it('may be cut short by drain() of its own pool', async () => {
-    const run = newJob();
+  it('may be cut short if it has onInterrupted', async () => {
+    const onInterrupted = vi.fn();
+    const run = newJob(onInterrupted);
     await run('its own pool');
     expect(await run('its own pool', 10)).toBeLessThan(5_000);
+    expect(onInterrupted).toHaveBeenCalledOnce();
   });
 });
 
