@@ -118,11 +118,11 @@ function connectWorkers(engine: PoolEngine): void {
     if (SERVER && loss.isPermanent) shutdown.fail(new SpawnError(loss.reason, { cause: loss.cause }));
     for (const listener of listeners.all) listener.workerLost?.(id, loss);
     if (SERVER && loss.isUnfinished) {
-      shutdown.recordTeardownError(`worker ${id} ${loss.reason}`);
+      shutdown.recordTeardownError(id, loss.reason);
     } else if (workers.isStopping && !loss.mayHideLoss && !dispatcher.runsAbandoned(id)) {
       // A loss while the workers stop is a failed teardown, unless the worker still ran an abandoned task: one that had
       // timed out or was cancelled. Such a task may be the cause of the loss, and has been reported already.
-      shutdown.recordTeardownError(`worker ${id} ${loss.reason} before it had stopped`, loss.cause);
+      shutdown.recordTeardownError(id, `${loss.reason} before it had stopped`, loss.cause);
     } else if (!loss.isPermanent) {
       // The monitor reports the loss if no task fails with it. A permanent loss has failed the pool instead.
       monitor.losses.add(id, loss);
@@ -146,9 +146,7 @@ function connectWorkers(engine: PoolEngine): void {
         // The oldest remaining worker now decides the solver names. If none remains, the previous names stay valid.
         if (hadNames && namesByWorker.size > 0) useNamesOfOldest();
         if (event.isTeardownLate) {
-          shutdown.recordTeardownError(
-            `worker ${id} did not finish teardown in ${options.stopTimeout} ms: raise stopTimeout`,
-          );
+          shutdown.recordTeardownError(id, `did not finish teardown in ${options.stopTimeout} ms: raise stopTimeout`);
         }
         if (event.loss) {
           reportLoss(id, event.loss);
@@ -171,7 +169,7 @@ function connectWorkers(engine: PoolEngine): void {
     else if (frame.type !== 'stopped') dispatcher.receive(id, frame);
     else if (frame.error) {
       const cause = decodeError(frame.error);
-      shutdown.recordTeardownError(`worker ${id} ${describeHookFailure('teardown', cause)}`, cause);
+      shutdown.recordTeardownError(id, describeHookFailure('teardown', cause), cause);
     }
   });
 }

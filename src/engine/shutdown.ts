@@ -20,6 +20,7 @@ import {
   map,
   merge,
   type Observable,
+  Subject,
   startWith,
   switchMap,
   take,
@@ -50,6 +51,8 @@ const MAX_LISTED_STREAMS = 5;
 export class Shutdown {
   /** Emits the `deferredError`, if there is one, and completes when all workers and schedulers have stopped. */
   readonly stopped$: AsyncSubject<Ending> = new AsyncSubject();
+  /** Emits the worker of each error that could be the `deferredError`, and not only of the first. */
+  readonly workerErrors$: Subject<WorkerId> = new Subject();
   readonly state$: BehaviorSubject<ShutdownState> = new BehaviorSubject<ShutdownState>({
     step: 'open',
     closeRequest: undefined,
@@ -149,8 +152,8 @@ export class Shutdown {
     this.engine.changed();
   }
 
-  recordTeardownError(message: string, cause?: unknown): void {
-    this.defer('REARGUARD_TEARDOWN_FAILED', new TeardownError(message, { cause }));
+  recordTeardownError(id: WorkerId, problem: string, cause?: unknown): void {
+    this.defer(id, 'REARGUARD_TEARDOWN_FAILED', new TeardownError(`worker ${id} ${problem}`, { cause }));
   }
 
   /** Records that a worker has crashed with an unhandled rejection or file error, with which no task has failed. */
@@ -158,11 +161,12 @@ export class Shutdown {
     const message =
       `worker ${id} had an unhandled rejection or file error (${describeThrown(cause)}), so a finished task may have ` +
       'left work undone: look for a missing await';
-    this.defer('REARGUARD_WORKER_CRASHED', new UnhandledRejectionError(message, { cause }));
+    this.defer(id, 'REARGUARD_WORKER_CRASHED', new UnhandledRejectionError(message, { cause }));
   }
 
   /** Keeps the first error of a worker for the end of the pool. An open pool may never end, so it also warns. */
-  private defer(warningCode: string, error: Error): void {
+  private defer(id: WorkerId, warningCode: string, error: Error): void {
+    if (SERVER) this.workerErrors$.next(id);
     if (this.state.deferredError) return;
     if (DEVELOPMENT && this.isOpen) {
       warn(

@@ -11,7 +11,7 @@ import { PoolMonitor } from '../monitoring/status.js';
 import type { CheckedPoolOptions } from '../options/schema.js';
 import { Members } from '../quorum/quorum.js';
 import { ActiveStreams } from '../streams/active-streams.js';
-import type { ReplaceWorkers } from '../streams/middleware.js';
+import type { SessionPool } from '../streams/middleware.js';
 import { SolverNames } from '../streams/solver-names.js';
 import type { CheckedWorker } from '../workers/check-worker.js';
 import type { OpenLink } from '../workers/link.js';
@@ -21,6 +21,7 @@ import { clockOf, createSupervisor } from './link-factory.js';
 import { replaceWorkers } from './replace-workers.js';
 import { Shutdown } from './shutdown.js';
 import { WaitingForWorkers } from './waiting-for-workers.js';
+import { workerErrors } from './worker-errors.js';
 
 /**
  * The inside of a pool. Tasks are pulled with backpressure into threads.js workers, whose states are combined into
@@ -50,7 +51,7 @@ export class PoolEngine {
   readonly shutdown: Shutdown;
   readonly waiting: WaitingForWorkers;
   readonly monitor: PoolMonitor;
-  declare readonly replaceWorkers: ReplaceWorkers | undefined;
+  declare readonly forSessions: SessionPool | undefined;
   readonly listeners: ListenerHub = new ListenerHub();
   readonly solvers: SolverNames = new SolverNames();
   /** Emits at least once per batch, so subscribe only while waiting for something. */
@@ -74,7 +75,12 @@ export class PoolEngine {
     this.monitor = new PoolMonitor(this, links.lingering);
     this.shutdown = new Shutdown(this, completionOf(this));
     this.waiting = new WaitingForWorkers(this, links.origin);
-    if (SERVER) this.replaceWorkers = isOneOff ? () => ({}) : (preload) => replaceWorkers(this, links, preload);
+    if (SERVER) {
+      this.forSessions = {
+        replaceWorkers: isOneOff ? () => ({}) : (preload) => replaceWorkers(this, links, preload),
+        workerErrors: (of) => workerErrors(this, of),
+      };
+    }
   }
 
   /** Whether a call is pending or a stream is active. */

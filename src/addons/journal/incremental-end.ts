@@ -2,7 +2,8 @@
 
 import type { CompleteInput } from './absent-tasks.js';
 import type { Steps } from './coroutine.js';
-import { AWAITED, FAILED } from './earlier-outcomes.js';
+import { AWAITED } from './earlier-outcomes.js';
+import type { StoredCounts } from './result-count.js';
 import type { JournalRun } from './run.js';
 
 /** Even a tiny job may lose this many results from one run to the next. */
@@ -28,18 +29,19 @@ export function refusePartialInput(run: JournalRun, { end, hasGaps }: CompleteIn
  * @throws JournalError: too few tasks have succeeded, as after half an upload or in an outage.
  */
 export function* forgetAbsentTasks(run: JournalRun): Steps {
-  const { earlier, journal, settings, dependencies } = run;
-  const resultCount = (yield* run.countSuccesses()) - earlier.count(AWAITED, FAILED);
-  const { resultCount: lastCount = 0 } = journal.meta('job');
-  const hasShrunk = lastCount - resultCount > Math.max(USUAL_LOSS, lastCount / 3);
+  const { earlier, journal, settings, dependencies, count } = run;
+  const last: StoredCounts = journal.meta('job');
+  const lastCount = (count.hasBatches ? last.rowCount : last.resultCount) ?? 0;
+  const hasShrunk = lastCount - count.rows > Math.max(USUAL_LOSS, lastCount / 3);
   if (hasShrunk && !settings.allowShrink) {
     throw run.error(
-      `${resultCount} tasks have a result, but ${lastCount} had one after the last complete run, so incremental has ` +
-        'forgotten nothing. Check the input and the failed tasks. If that is intended, set allowShrink ' +
-        '(--allow-shrink) for one run',
+      `${count.rows} ${count.hasBatches ? 'rows' : 'tasks'} have a result, but ${lastCount} had one before, so ` +
+        'incremental has forgotten nothing. Check the input and the failed tasks. If that is intended, set ' +
+        'allowShrink (--allow-shrink) for one run',
     );
   }
-  journal.noteInJob({ resultCount });
+  const counts: StoredCounts = { resultCount: count.rows, rowCount: count.rows, hasUncountedResults: false };
+  journal.noteInJob(counts);
   const absent = [...earlier.seqs(AWAITED)];
   yield* run.forgetInSteps(absent);
   settings.onForget?.(absent.length);
@@ -48,5 +50,5 @@ export function* forgetAbsentTasks(run: JournalRun): Steps {
     dependencies.giveUpMissingFiles();
     yield* run.updateFiles(dependencies);
   }
-  yield* journal.compact(resultCount);
+  yield* journal.compact(count.tasks);
 }

@@ -107,7 +107,7 @@ interface JobVersion {
   /** The table `files` has what the workers have read for all outcomes. */
   readonly isObserved?: boolean | undefined;
   readonly hasEndedByFailure?: boolean | undefined;
-  /** How many tasks had a result after the last complete incremental run. It outlasts a change of the version. */
+  /** How many tasks, or rows of batches, had a result after the last complete incremental run. See `result-count.ts`. */
   readonly resultCount?: number | undefined;
   /** The latest run was not incremental, so it may have added results without counting them. */
   readonly hasUncountedResults?: boolean | undefined;

@@ -1,9 +1,14 @@
 // An incremental run with far fewer results than the last one: half an upload, or an outage.
 import { statSync } from 'node:fs';
+import { join } from 'node:path';
 import { crc32 } from 'node:zlib';
+import { batch, pullFrom, workerPool } from 'rearguard';
 import { fileJournal } from 'rearguard/journal';
+import { inlineWorker } from 'rearguard/testing';
+import { identity, map, noop } from 'rxjs';
 import { describe, expect, it } from 'vitest';
-import { type JobOptions, job, sql, type Task } from '../../support/journaled.js';
+import { folder, type JobOptions, job, sql, type Task } from '../../support/journaled.js';
+import { all } from '../../support/pools.js';
 import { warnings } from '../../support/warnings.js';
 
 const range = (count: number, from = 0): number[] => Array.from({ length: count }, (_, at) => from + at);
@@ -12,6 +17,12 @@ const refusal = (now: number, before: number) => ({
   message: expect.stringMatching(new RegExp(`${now} tasks have a result, but ${before} had.*allowShrink`)),
 });
 const down = (): Promise<never> => Promise.reject(new Error('down'));
+
+/** Replaces the stored job with the result of an SQL expression. */
+function editJob(path: string, expression: string): void {
+  const [[text]] = sql(path, `SELECT ${expression} FROM meta WHERE key = 'job'`) as [[string]];
+  sql(path, `UPDATE meta SET value = '${text}', checksum = ${crc32(`job\n${text}`)} WHERE key = 'job'`);
+}
 
 function nightly(defaults: JobOptions = {}) {
   const { run, path } = job({ id: String, batchSize: 64, ...defaults });
@@ -63,8 +74,7 @@ it('takes the count from the rows of a journal that has none, before it empties 
   warnings();
   const { night, path } = nightly();
   await night(range(60), { workerData: 1 });
-  const [[text]] = sql(path, "SELECT json_remove(value, '$.resultCount') FROM meta WHERE key = 'job'") as [[string]];
-  sql(path, `UPDATE meta SET value = '${text}', checksum = ${crc32(`job\n${text}`)} WHERE key = 'job'`);
+  editJob(path, "json_remove(value, '$.resultCount', '$.rowCount')");
   expect((await night(range(30), { workerData: 2 })).error).toMatchObject(refusal(30, 60));
 });
 
@@ -84,10 +94,80 @@ it('keeps the count through a run without incremental', async () => {
   expect((await night(range(45), { workerData: 2 })).error).toMatchObject(refusal(45, 90));
 });
 
-it('has no count until a run is complete', async () => {
-  const { night } = nightly({ batchSize: 1 });
+it('counts what a journal holds until a run is complete', async () => {
+  const { night } = nightly({ batchSize: 1, journal: { replay: 'results' } });
+  await night(range(60), { killAfter: 20 });
   await night(range(60), { killAfter: 50 });
-  expect((await night(range(5))).error).toBeUndefined();
+  expect((await night(range(5))).error).toMatchObject(refusal(5, 50));
+});
+
+it('does not count what an unfinished run has added to a complete one', async () => {
+  const { night } = nightly({ batchSize: 1 });
+  await night(range(60));
+  await night(range(60, 100), { killAfter: 50 });
+  expect((await night(range(60, 200))).error).toBeUndefined();
+});
+
+describe.each<[string, (rows: unknown[]) => unknown]>([
+  ['a batch', identity],
+  ['a batch in an object', (rows) => ({ table: 'orders', rows })],
+])('%s counts as its rows', (_, wrap) => {
+  const rowsIn = (task: unknown) => (Array.isArray(task) ? task : Object(task).rows) as { id: number }[];
+
+  function batched() {
+    const path = join(folder(), 'job.journal');
+    const journal = fileJournal(path, {
+      id: (task) => rowsIn(task)[0]?.id ?? '',
+      incremental: true,
+      replay: 'results',
+    });
+    function night(length: number, count: number, { failsFrom = Infinity, breaksOff = false } = {}) {
+      function* rows() {
+        // With a date, a task is not stored as plain JSON.
+        for (const id of range(length)) yield { id, day: new Date(0) };
+        if (breaksOff) throw new Error('the connection was lost');
+      }
+      const worker = inlineWorker((task: unknown) => ((rowsIn(task)[0]?.id ?? 0) < failsFrom ? 'saved' : down()));
+      const scheduler = pullFrom(rows).pipe(batch({ count }), map(wrap));
+      return all(workerPool({ scheduler, worker, size: 1, journal, deadLetters: { next: noop } }));
+    }
+    return { night, path };
+  }
+
+  it('whatever its size, and whether it runs or is skipped', async () => {
+    const { night } = batched();
+    await night(2_000, 50);
+    expect(await night(2_000, 200)).toHaveLength(10);
+    await expect(night(425, 200)).rejects.toThrow('425 rows have a result, but 2000 had one');
+  });
+
+  it('unless it fails', async () => {
+    const { night } = batched();
+    await night(1_000, 1_000);
+    await expect(night(1_000, 100, { failsFrom: 300 })).rejects.toThrow('300 rows have a result, but 1000 had one');
+  });
+
+  it('in an unfinished journal', async () => {
+    const { night } = batched();
+    await expect(night(1_000, 200, { breaksOff: true })).rejects.toThrow('the connection was lost');
+    await expect(night(200, 200)).rejects.toThrow('200 rows have a result, but 1000 had one');
+    expect(await night(1_000, 500)).toHaveLength(2);
+  });
+
+  it('in a journal that has counted it as one task', async () => {
+    const { night, path } = batched();
+    await night(2_000, 200);
+    editJob(path, "json_set(json_remove(value, '$.rowCount'), '$.resultCount', 10)");
+    await expect(night(400, 200)).rejects.toThrow('400 rows have a result, but 2000 had one');
+    expect(await night(2_000, 1_000)).toHaveLength(2);
+  });
+});
+
+it('counts any other array as one task, also in an unfinished journal', async () => {
+  const { night } = nightly({ batchSize: 1 });
+  const lists = range(20).map((first) => range(30, first)) as never[];
+  await night(lists, { killAfter: 15 });
+  expect((await night(lists)).error).toBeUndefined();
 });
 
 it('forgets nothing if a failure ends the run after the input has completed', async () => {
