@@ -54,10 +54,6 @@ export class Database {
     return this.prepare(sql, /* returnArrays */ true).iterate(...parameters) as Iterable<unknown> as Iterable<Columns>;
   }
 
-  iterate<Row>(sql: string, ...parameters: SqlValue[]): Iterable<Row> {
-    return this.prepare(sql).iterate(...parameters) as Iterable<Row>;
-  }
-
   /** Lets the queries in `work` share one read lock, which makes small ones three times as fast. */
   withReadLock(work: () => void): void {
     // A transaction keeps its read lock until it ends. It has nothing to commit, so a rollback ends it.

@@ -1,7 +1,7 @@
 // The queries on the tables `files` and `readers`, in which an incremental journal keeps what its workers have read.
 
 import { sep } from 'node:path';
-import type { Database, SqlValue } from './connection.js';
+import type { Columns, Database, SqlValue } from './connection.js';
 import { TOO_NEW } from './fingerprint.js';
 import { checksumOf, type FileRow } from './schema.js';
 
@@ -14,6 +14,8 @@ const DELETE_NEEDLESS_STATUS = `DELETE FROM files WHERE (name, path, kind) = (?1
   AND hash IN (SELECT rtrim(stamp, '${TOO_NEW}') FROM files WHERE name IN ('', ?1) AND path = ?2)`;
 
 const keyOf = ({ path, name, kind, hash }: FileRow): SqlValue[] => [name, path, kind, hash];
+
+const toRow = ([path, name, kind, hash, stamp]: Columns): FileRow => ({ path, name, kind, hash, stamp }) as FileRow;
 
 export class FileTable {
   private readonly database: Database;
@@ -29,9 +31,10 @@ export class FileTable {
   *rows(): Generator<FileRow, undefined> {
     const sql = `SELECT * FROM files WHERE ${KEY} > (?, ?, ?, ?) ORDER BY name, path, kind, hash LIMIT ${PAGE_ROWS}`;
     for (let after: SqlValue[] = ['', '', '', '']; ;) {
-      const page = [...this.database.iterate<FileRow>(sql, ...after)];
-      if (page.length === 0) return;
-      for (const row of page) this.verify(Object.values(row));
+      const stored = [...this.database.rows(sql, ...after)];
+      if (stored.length === 0) return;
+      for (const columns of stored) this.verify(columns);
+      const page = stored.map(toRow);
       yield* page;
       after = keyOf(page.at(-1) as FileRow);
     }
@@ -39,13 +42,13 @@ export class FileTable {
 
   /** Returns the rows of the files that any task names by this string. */
   named(name: string, limit = -1): FileRow[] {
-    return [...this.database.iterate<FileRow>('SELECT * FROM files WHERE name = ? LIMIT ?', name, limit)];
+    return Array.from(this.database.rows(`SELECT * FROM files WHERE name = ? LIMIT ${limit}`, name), toRow);
   }
 
   /** Returns the rows of the files that the task of an outcome has named and used itself. */
   usedBy(seq: number): FileRow[] {
     const sql = 'SELECT files.* FROM readers JOIN files USING (name, path) WHERE seq = ?';
-    return [...this.database.iterate<FileRow>(sql, seq)];
+    return Array.from(this.database.rows(sql, seq), toRow);
   }
 
   /** The entry goes when its outcome does. */
