@@ -1,13 +1,13 @@
 // The file of `--output`. A run writes `FILE.partial`, and renames that once it has reached its end. So the file always
-// holds the output of some complete run, whatever happens to a later one.
+// holds the output of some complete run, whatever happens to a later one. The exception is a file that is mounted by
+// itself, as in a container, and can only be overwritten: see `overwriteTarget`.
 
 import { Buffer } from 'node:buffer';
 import {
   accessSync,
   closeSync,
   constants,
-  fchmodSync,
-  fchownSync,
+  createReadStream,
   fstatSync,
   fsyncSync,
   lstatSync,
@@ -18,10 +18,12 @@ import {
   statSync,
   writeFileSync,
 } from 'node:fs';
+import { writeFile } from 'node:fs/promises';
 import { dirname } from 'node:path';
 import { tryOr } from '../../utils/try-or.js';
 import { followLinks } from '../journal/paths.js';
-import { type IncrementalFile, writeError } from './resumable-files.js';
+import { copyPermissions, OWNER_ONLY } from './permissions.js';
+import { type IncrementalFile, unusedPath, writeError } from './resumable-files.js';
 
 /** A symbolic link stays, and its target is replaced. So the partial file is beside that target. */
 export const partialPath = (path: string): string => `${followLinks(path)}.partial`;
@@ -58,19 +60,24 @@ export class ReplacedFile implements IncrementalFile {
     }
   }
 
-  /** @throws Error: the file cannot be replaced, and is as it was. */
-  finish(): void {
+  /** @throws Error: the file cannot be replaced or flushed. */
+  async finish(): Promise<void> {
     try {
       const fd = this.open();
       // The user may have changed the mode during the run.
       const old = statSync(this.target, { throwIfNoEntry: false }) ?? this.old;
-      if (old) copyPermissions(old, fd);
+      if (old) copyPermissions(this.target, old, fd);
       // Otherwise a power failure could leave the new name without its content.
       fsyncSync(fd);
       if (!this.isAtPartialPath(fd) || fstatSync(fd).size !== this.size) {
         throw new Error(`${this.partial} was changed or removed during the run. Run the command again`);
       }
-      renameSync(this.partial, this.target);
+      try {
+        renameDurably(this.partial, this.target);
+      } catch (error) {
+        if ((error as NodeJS.ErrnoException).code !== 'EBUSY') throw error;
+        await this.overwriteTarget();
+      }
     } catch (error) {
       throw writeError(this.target, error);
     }
@@ -85,13 +92,31 @@ export class ReplacedFile implements IncrementalFile {
     closeSync(fd);
   }
 
+  /**
+   * Copies the finished partial file into the target. An error or a kill can leave the target cut short, so the partial
+   * file first gets a name under which neither `close` nor a later run deletes it.
+   */
+  private async overwriteTarget(): Promise<void> {
+    const complete = unusedPath(`${this.target}.complete`);
+    renameDurably(this.partial, complete);
+    try {
+      // `copyFile` would also set the mode, which only the owner of the target may do.
+      await writeFile(this.target, createReadStream(complete), { flush: true });
+    } catch (cause) {
+      const advice = `All results are in ${complete}. Copy that file, and then delete it`;
+      throw new Error(`${(cause as Error).message}. It is mounted, so it may now be cut short. ${advice}`, { cause });
+    }
+    rmSync(complete);
+  }
+
   /** Creates the partial file on first use, because a run that the journal's lock refuses must leave it alone. */
   private open(): number {
     if (this.fd !== undefined) return this.fd;
     // What a killed run has left is not reused: it may be a link, or have another mode.
     rmSync(this.partial, { force: true });
-    // The old file may be private, so until `finish` only the owner can read its successor.
-    this.fd = openSync(this.partial, 'wx', this.old ? this.old.mode & 0o600 : 0o666);
+    // The old file may be private, so until `finish` only the owner can read its successor. This mode also
+    // disables an ACL that the folder passes on.
+    this.fd = openSync(this.partial, 'wx', this.old ? OWNER_ONLY : 0o666);
     return this.fd;
   }
 
@@ -100,14 +125,17 @@ export class ReplacedFile implements IncrementalFile {
   }
 }
 
-/** Only root may give a file away, and others may choose only among their own groups. */
-function copyPermissions({ uid, gid, mode }: Stats, fd: number): void {
-  const unchanged = -1;
-  tryOr(() => fchownSync(fd, unchanged, gid));
-  // Another group gets no more rights than everyone had.
-  const rightsOfOthers = mode & 0o007;
-  const kept = fstatSync(fd).gid === gid ? mode : mode & (0o707 | (rightsOfOthers << 3));
-  // Some file systems, such as FAT, have no modes.
-  tryOr(() => fchmodSync(fd, kept));
-  tryOr(() => fchownSync(fd, uid, unchanged));
+/** Renames a file within its folder, and flushes that, so that a power failure does not undo it. */
+function renameDurably(from: string, to: string): void {
+  renameSync(from, to);
+  let folder: number | undefined;
+  try {
+    folder = openSync(dirname(to), 'r');
+    fsyncSync(folder);
+  } catch (error) {
+    // Other errors say that the folder may not be read, or that the system cannot flush folders, as on Windows.
+    if ((error as NodeJS.ErrnoException).code === 'EIO') throw error;
+  } finally {
+    if (folder !== undefined) closeSync(folder);
+  }
 }

@@ -5,6 +5,7 @@ import {
   closeSync,
   fstatSync,
   ftruncateSync,
+  lstatSync,
   openSync,
   readlinkSync,
   readSync,
@@ -23,7 +24,7 @@ export interface IncrementalFile {
   /** @throws Error: the chunk cannot be written. No part of it reaches the file. */
   write(chunk: string | Uint8Array): void;
   /** Called when the run has written everything. */
-  finish?(): void;
+  finish?(): void | Promise<void>;
   close(): void;
 }
 
@@ -139,7 +140,15 @@ export function truncate(fd: number, path: string, size: number): void {
   else ftruncateSync(fd, size);
 }
 
-const toBytes = (chunk: string | Uint8Array): Uint8Array => (typeof chunk === 'string' ? Buffer.from(chunk) : chunk);
+/** Returns the first of `path`, `path.2`, `path.3`… that is free. Even a dangling link takes its name. */
+export function unusedPath(path: string): string {
+  let unused = path;
+  for (let count = 2; tryOr(() => lstatSync(unused)); count++) unused = `${path}.${count}`;
+  return unused;
+}
+
+export const toBytes = (chunk: string | Uint8Array): Uint8Array =>
+  typeof chunk === 'string' ? Buffer.from(chunk) : chunk;
 
 function writeAll(fd: number, bytes: Uint8Array, offset: number): void {
   for (let at = 0; at < bytes.length;) at += writeSync(fd, bytes, at, bytes.length - at, offset + at);

@@ -1,3 +1,4 @@
+import { inflateRawSync } from 'node:zlib';
 import { describe, expect, it } from 'vitest';
 import { lines, numbers, shell } from './shell.js';
 
@@ -76,9 +77,32 @@ describe('the file of --output', () => {
     expect({ stdout, names }).toEqual({ stdout: numbers(2), names: [...JOB_FILES, 'j'].sort() });
   });
 
-  it('is emptied by a complete run without results', async () => {
-    const { stdout, read } = await shell(`DOWN_FROM=1 ${incremental} first; echo $?`, { ...job, out: 'old\n' });
-    expect([stdout, read('out')]).toEqual(['3\n', '']);
+  it.each([
+    ['every task fails', `DOWN_FROM=1 ${incremental} first`],
+    ['every task fails, even with --allow-shrink', `DOWN_FROM=1 ${incremental} first --allow-shrink`],
+    ['every outcome is a failure', `DOWN_FROM=1 ${incremental} first --outcomes`],
+    [
+      'a bug fails the tasks of the last run',
+      `${incremental} first; echo old > out; echo ';' >> worker.mjs; DOWN_FROM=1 ${incremental} first`,
+    ],
+    ['it replays only failures', `DOWN_FROM=1 ${command} first; ${resume} first`],
+    ['it retries none of its failures', `DOWN_FROM=1 ${command} first; ${resume} --retry-failed < /dev/null`],
+  ])('stays if %s', async (_, script) => {
+    const { stdout, stderr, read } = await shell(`${script}; echo $? out*`, { ...job, out: 'old\n' });
+    expect([stdout, read('out')]).toEqual(['1 out\n', 'old\n']);
+    expect(stderr).toContain('--output out was not written, because the run has failures and no result\n');
+  });
+
+  it('is replaced if all new tasks fail, but results are replayed', async () => {
+    const script = `${incremental} first; echo old > out; DOWN_FROM=1 ${incremental} second; echo $?`;
+    const { stdout, read } = await shell(script, job);
+    expect([stdout, read('out')]).toEqual(['3\n', job.first]);
+  });
+
+  it('is emptied by a run without results and without failures', async () => {
+    const script = 'rearguard run none.mjs first --size 1 --journal j --incremental --output out; echo $?';
+    const { stdout, read } = await shell(script, { ...job, 'none.mjs': 'export default function* () {}', out: 'old' });
+    expect([stdout, read('out')]).toEqual(['0\n', '']);
   });
 
   it('gets the valid lines of a resumed run that has an invalid one', async () => {
@@ -140,6 +164,122 @@ describe('the file of --output', () => {
     expect({ stdout, hasJournal: names.includes('j') }).toEqual({ stdout: '2\n', hasJournal: false });
     expect(stderr).toMatch(message);
   });
+});
+
+describe('a file of --output that ends with .gz', () => {
+  it.each(['out.gz', 'OUT.GZ'])('is compressed, and can be the input of another run: %s', async (name) => {
+    const script = `${command} first --output ${name}; gzip -dc < ${name}; rearguard run "$ECHO" ${name} -k -j 1`;
+    expect(await shell(script, job)).toMatchObject({ stdout: job.first + job.first, stderr: '' });
+  });
+
+  it('stays after a kill, and then has each result once', async () => {
+    const run = `${command} --resume --output out.gz`;
+    const { stdout } = await shell(
+      `${run} first; AT=5 AWAITED=j DO='kill -KILL $COMMAND' ${run} second; gzip -dc out.gz
+       ${run} second; gzip -dc out.gz; echo $? out*`,
+      job,
+    );
+    expect(stdout).toBe(`${job.first}${job.second}0 out.gz\n`);
+  });
+
+  it.each([
+    ['no result', ''],
+    ['a last result that fills its block', lines(['é'.repeat(300_000)])],
+    ['many blocks', lines(Array.from({ length: 900 }, (_, at) => `${at}`.padEnd(1_000, 'é')))],
+  ])('is a single member with %s', async (_, tasks) => {
+    const script = 'rearguard run "$ECHO" tasks -k -j 1 --journal j --output out.gz && gzip -t out.gz && base64 out.gz';
+    const packed = Buffer.from((await shell(script, { tasks })).stdout, 'base64');
+    // Raw inflation ignores all but the first member. The header has ten bytes.
+    expect(String(inflateRawSync(packed.subarray(10)))).toBe(tasks);
+    expect(packed.length).toBeLessThan(30 + tasks.length / 20);
+  });
+});
+
+describe('a mounted file of --output', () => {
+  // Mounting needs privileges that a container lacks, so this refuses the rename as Linux does. With `FULL`, the file
+  // then has no room.
+  const mount = `import fs from 'node:fs';
+    import { syncBuiltinESMExports } from 'node:module';
+    const { renameSync } = fs;
+    fs.renameSync = (from, to) => {
+      if (!/\\/out(\\.gz)?$/.test(to)) return renameSync(from, to);
+      if (process.env.FULL) {
+        fs.rmSync(to);
+        fs.symlinkSync('/dev/full', to);
+      }
+      throw Object.assign(new Error('EBUSY: resource busy or locked'), { code: 'EBUSY' });
+    };
+    syncBuiltinESMExports();`;
+  const files = { ...job, 'mount.mjs': mount };
+  const mounted = `NODE_OPTIONS='--import ./mount.mjs' ${command} --incremental --output`;
+
+  it.each([
+    ['out', 'cat'],
+    ['out.gz', 'gzip -dc'],
+  ])('is overwritten in place: %s', async (name, print) => {
+    const script = `seq 999 > host; ln host ${name}; ${mounted} ${name} first; echo $? out*; ${print} < host`;
+    expect((await shell(script, files)).stdout).toBe(`0 ${name}\n${job.first}`);
+  });
+
+  it('leaves all results in a named file if that fails, and no later run touches that one', async () => {
+    const { stdout, stderr, read } = await shell(
+      `touch out; FULL=1 ${mounted} out first; echo $? out*; rm out; touch out; ${mounted} out second 2> log; echo $? out*`,
+      files,
+    );
+    expect(stdout).toBe('1 out out.complete\n0 out out.complete\n');
+    expect([read('out.complete'), read('out')]).toEqual([job.first, job.second]);
+    expect(lastLine(stderr)).toMatch(/cannot write \S*out: ENOSPC.*cut short.* are in \S*\/out\.complete\./);
+    expect(stderr).not.toContain('was not written');
+  });
+});
+
+describe.each([
+  ['--output', `${incremental} first`],
+  ['--dead', `cat first | DOWN_FROM=3 rearguard run worker.mjs --size 1 --dead out > /dev/null`],
+])('the permissions of a replaced file of %s', (_, run) => {
+  const ACL = 'chmod 600 out; setfacl -m u:12:r out';
+  const FOLDER_ACL = 'chmod 640 out; setfacl -dm u:12:r .';
+  const FAILING_CP = 'exit 1';
+  const CP_WITHOUT_ACLS = 'shift 3; chmod --reference "$1" "$2"';
+
+  /** Lists the rights that are in effect, with another `cp` if its script is given. */
+  async function rightsAfter(prepare: string, cp = ''): Promise<string> {
+    const path = cp && 'mkdir bin; mv cp bin; chmod +x bin/cp; PATH=$PWD/bin:$PATH';
+    const files = { ...job, out: 'old\n', cp: `#!/bin/sh\n${cp}` };
+    const { stdout, read } = await shell(`${prepare}\n${path}\n${run}; getfacl -cn out`, files);
+    expect(read('out')).toContain('3');
+    return stdout
+      .replace(/:[-rwx]{3}\s+#effective/g, '')
+      .trim()
+      .replaceAll('\n', ' ');
+  }
+
+  it.each([
+    ['keep an ACL', ACL, 'user::rw- user:12:r-- group::--- mask::r-- other::---'],
+    ['gain no ACL from the folder', FOLDER_ACL, /^user::rw- (group::r--|user:12:--- .* mask::---) other::---$/],
+  ])('%s', async (_, prepare, expected) => {
+    expect(await rightsAfter(prepare)).toMatch(expected);
+  });
+
+  it.each([
+    ['fails', FAILING_CP, 'chmod 664 out', 'user::rw- group::r-- other::r--'],
+    ['fails at an ACL', FAILING_CP, ACL, 'user::rw- group::--- other::---'],
+    ['drops an ACL', CP_WITHOUT_ACLS, ACL, 'user::rw- group::--- other::---'],
+    ["leaves the folder's ACL", CP_WITHOUT_ACLS, FOLDER_ACL, 'user::rw- user:12:--- group::--- mask::--- other::---'],
+  ])('give the group no more than others if cp %s', async (_, cp, prepare, expected) => {
+    expect(await rightsAfter(prepare, cp)).toBe(expected);
+  });
+});
+
+it('a file of --output with an odd name keeps its ACL, and its partial file gets no rights from the folder', async () => {
+  const { stdout, names } = await shell(
+    `export NAME='-a $(touch ran); b'; touch ./"$NAME"; setfacl -m u:34:r ./"$NAME"; setfacl -dm u:12:r .
+     AT=5 AWAITED="$NAME.partial" DO='stat -c %a -- "$NAME.partial" > mode' ${command} second --output="$NAME"
+     cat mode; getfacl -cn ./"$NAME" | grep 'user:[0-9]'`,
+    job,
+  );
+  expect(stdout).toBe('600\nuser:34:r--\n');
+  expect(names).not.toContain('ran');
 });
 
 describe('an incremental run', () => {
@@ -234,19 +374,41 @@ it('a resumed run with --output lists each failure once, even while its input co
   expect(names).not.toContain('dead.previous');
 });
 
-describe('an empty file as standard output', () => {
-  it.each(['--resume > new', '--incremental > new', '--resume > new 2>&1'])(
+describe('a pipe, or a file that is not opened for appending,', () => {
+  it.each(['--resume > new', '--incremental > new', '--resume > new 2>&1', '--resume 1<> old', '--incremental | cat'])(
     'is refused once the journal has results: %s',
     async (rest) => {
       const { stdout, stderr, read } = await shell(
-        `${command} --incremental first > old 2> log; ${command} second ${rest}; echo $?
+        `set -o pipefail; touch new; ${command} --incremental first > old 2> log; ${command} second ${rest}; echo $?
          ${command} second --resume >> appended 2> log; echo $?`,
         job,
       );
-      expect([stdout, read('appended')]).toEqual(['2\n0\n', job.second.slice(job.first.length)]);
-      expect(stderr + read('new')).toMatch(/^rearguard run: standard output is an empty file.*--output.* use >> FILE/);
+      expect([stdout, read('old'), read('appended')]).toEqual([
+        '2\n0\n',
+        job.first,
+        job.second.slice(job.first.length),
+      ]);
+      expect(stderr + read('new')).toMatch(/^rearguard run: standard output is a pipe or a file.*--output.*--only-new/);
     },
   );
+
+  it.each(['> new', '| cat > new'])('gets the new results with --only-new: %s', async (rest) => {
+    const run = `${command} --resume --only-new`;
+    const { read } = await shell(`${run} first ${rest}; cp new old; ${run} second ${rest}`, job);
+    expect([read('old'), read('new')]).toEqual([job.first, job.second.slice(job.first.length)]);
+  });
+
+  it('is judged by its content where appending cannot be seen', async () => {
+    const withoutProc = `import fs from 'node:fs';
+      import { syncBuiltinESMExports } from 'node:module';
+      const { readFileSync } = fs;
+      fs.readFileSync = (path, options) => readFileSync(String(path).includes('fdinfo') ? 'missing' : path, options);
+      syncBuiltinESMExports();`;
+    const run = `NODE_OPTIONS='--import ./elsewhere.mjs' ${command} --resume`;
+    const script = `${run} first >> out; ${run} second >> empty; echo $?; ${run} second >> out; echo $?`;
+    const { stdout, read } = await shell(script, { ...job, 'elsewhere.mjs': withoutProc });
+    expect([stdout, read('out')]).toEqual(['2\n0\n', job.second]);
+  });
 
   it.each([
     ['the journal has only failures', 'DOWN_FROM=1', '--retry-failed'],
