@@ -74,7 +74,7 @@ export function delimiterOf(start: readonly InputLine[], { isTsv, quotes, firstL
   const found = DELIMITERS.filter((each) => header.includes(each));
   const [best] = found.sort((a, b) => fitting(b) - fitting(a) || frequency(b) - frequency(a));
   const mayBeProse = best === ',' && !/,(?! )/.test(header);
-  if (mayBeProse && !isTsv && found.includes(';') && fitting(';') === fitting(',')) return ';';
+  if (mayBeProse && !isTsv && found.includes(';') && fitting(';') >= Math.max(1, fitting(','))) return ';';
   if (best && !isTsv) return best;
   // This may be a single column with commas in its text, or a CSV file with the wrong name.
   if (best) throw new FormatError(`the header has "${best}", but no tab. ${TITLE_HINT}, even if it is tab`, firstLine);

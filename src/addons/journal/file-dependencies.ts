@@ -160,7 +160,7 @@ export class Dependencies {
       if (!name) return false;
       const rows = used.get(name) ?? this.table.named(name, MAX_NAMESAKES + 1);
       const isInDoubt = !used.has(name) && rows.length > MAX_NAMESAKES;
-      return isInDoubt || rows.some((row) => this.hasChanged(row));
+      return isInDoubt || rows.some((row) => row.kind && this.hasChanged(row));
     });
   }
 

@@ -24,7 +24,7 @@ export class FileRecorder {
   /** The files that workers have written in this run, for tasks that do not name them. */
   private readonly written = new Set<string>();
   /** The named files of each task whose outcome is not stored yet, by the task's id in the pool. */
-  private readonly usedByTask = new Map<number, FileRow[]>();
+  private readonly usedByTask = new Map<number, Pick<FileRow, 'path' | 'name'>[]>();
   /** The `versionKeyOf` each shared file that this run's workers have read. */
   private readonly readShared = new Set<string>();
 
@@ -70,11 +70,17 @@ export class FileRecorder {
   }
 
   private store({ use, path: absolute, isRelative, name, taskId, hash = '', stamp = '' }: FileReport): void {
-    const fromWorker = (): string => relative(this.worker, absolute);
-    const fromWorkingFolder = (): string => FROM_WORKING_FOLDER + relative(this.workingFolder, absolute);
+    const fromWorker = relative(this.worker, absolute);
+    const fromWorkingFolder = FROM_WORKING_FOLDER + relative(this.workingFolder, absolute);
+    const spellings = [fromWorker, fromWorkingFolder, absolute];
+    // A copy of the project means the same file by a task's full path, and by a module far away, such as a global one.
+    const isFixed = name === absolute || (use === 'module' && topFolderOf(absolute) !== topFolderOf(this.worker));
+    const movable = isRelative ? fromWorkingFolder : fromWorker;
+    const file = { path: isFixed ? absolute : movable, name };
+    if (taskId !== undefined) this.usedByTask.getOrInsert(taskId, []).push(file);
     if (use === 'write' || use === 'remove') {
       if (!name) this.written.add(absolute);
-      for (const path of [fromWorker(), fromWorkingFolder(), absolute]) {
+      for (const path of spellings) {
         this.table.deleteWritten(path, name);
         if (use === 'remove') this.table.deleteInside(path);
       }
@@ -82,14 +88,11 @@ export class FileRecorder {
     }
     // Others may add files to a folder that a worker has made, so its listing counts.
     if ((use === 'content' || use === 'status') && !name && this.written.has(absolute)) return;
-    // A copy of the project means the same file by a task's full path, and by a module far away, such as a global one.
-    const isFixed = name === absolute || (use === 'module' && topFolderOf(absolute) !== topFolderOf(this.worker));
-    const movable = isRelative ? fromWorkingFolder : fromWorker;
-    const row = { path: isFixed ? absolute : movable(), name, kind: use, hash, stamp };
-    if (taskId === undefined) this.readShared.add(versionKeyOf(row));
-    else this.usedByTask.getOrInsert(taskId, []).push(row);
+    const row = { kind: use, hash, stamp, ...file };
+    if (!name) this.readShared.add(versionKeyOf(row));
     if (use === 'rewritten') this.storeRewritten(row);
     else this.table.add(row);
+    this.table.deleteNeedlessStatus(name, spellings);
   }
 
   /**

@@ -10,8 +10,8 @@ const KEY = '(name, path, kind, hash)';
 /** A module counts even if a worker has written it, and so does a file that only other tasks name. */
 const IS_WRITTEN = "kind != 'module' AND name IN ('', ?)";
 /** The content of a file says all that its status did at that time, and still holds after a checkout. */
-const DELETE_NEEDLESS_STATUS = `DELETE FROM files WHERE (name, path, kind) = (?1, ?2, 'status')
-  AND hash IN (SELECT rtrim(stamp, '${TOO_NEW}') FROM files WHERE name IN ('', ?1) AND path = ?2)`;
+const DELETE_NEEDLESS_STATUS = `DELETE FROM files WHERE name = ?1 AND path IN (?2, ?3, ?4) AND kind = 'status'
+  AND hash IN (SELECT rtrim(stamp, '${TOO_NEW}') FROM files WHERE name IN ('', ?1) AND path IN (?2, ?3, ?4))`;
 
 const keyOf = ({ path, name, kind, hash }: FileRow): SqlValue[] => [name, path, kind, hash];
 
@@ -45,14 +45,14 @@ export class FileTable {
     return Array.from(this.database.rows(`SELECT * FROM files WHERE name = ? LIMIT ${limit}`, name), toRow);
   }
 
-  /** Returns the rows of the files that the task of an outcome has named and used itself. */
+  /** Returns the rows of the files that the task of an outcome has named and used. One that it has made has no `kind`. */
   usedBy(seq: number): FileRow[] {
-    const sql = 'SELECT files.* FROM readers JOIN files USING (name, path) WHERE seq = ?';
+    const sql = 'SELECT path, name, kind, hash, stamp FROM readers LEFT JOIN files USING (name, path) WHERE seq = ?';
     return Array.from(this.database.rows(sql, seq), toRow);
   }
 
   /** The entry goes when its outcome does. */
-  addReader(seq: number, { name, path }: FileRow): void {
+  addReader(seq: number, { name, path }: Pick<FileRow, 'path' | 'name'>): void {
     this.database.run('REPLACE INTO readers VALUES (?, ?, ?)', seq, name, path);
   }
 
@@ -60,7 +60,11 @@ export class FileTable {
   add(row: FileRow): void {
     const columns = [row.path, row.name, row.kind, row.hash, row.stamp];
     this.database.run('REPLACE INTO files VALUES (?, ?, ?, ?, ?, ?)', ...columns, checksumOf(columns));
-    this.database.run(DELETE_NEEDLESS_STATUS, row.name, row.path);
+  }
+
+  /** @param spellings - the three paths under which the file may be stored */
+  deleteNeedlessStatus(name: string, spellings: readonly string[]): void {
+    this.database.run(DELETE_NEEDLESS_STATUS, name, ...spellings);
   }
 
   /** Keeps only this version of the file. */

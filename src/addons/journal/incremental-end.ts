@@ -3,7 +3,6 @@
 import type { CompleteInput } from './absent-tasks.js';
 import type { Steps } from './coroutine.js';
 import { AWAITED } from './earlier-outcomes.js';
-import type { StoredCounts } from './result-count.js';
 import type { JournalRun } from './run.js';
 
 /** Even a tiny job may lose this many results from one run to the next. */
@@ -30,18 +29,17 @@ export function refusePartialInput(run: JournalRun, { end, hasGaps }: CompleteIn
  */
 export function* forgetAbsentTasks(run: JournalRun): Steps {
   const { earlier, journal, settings, dependencies, count } = run;
-  const last: StoredCounts = journal.meta('job');
-  const lastCount = (count.hasBatches ? last.rowCount : last.resultCount) ?? 0;
-  const hasShrunk = lastCount - count.rows > Math.max(USUAL_LOSS, lastCount / 3);
+  const { resultCount = 0, rowCount } = journal.meta('job');
+  const [newCount, lastCount] = rowCount === undefined ? [count.tasks, resultCount] : [count.rows, rowCount];
+  const hasShrunk = lastCount - newCount > Math.max(USUAL_LOSS, lastCount / 3);
   if (hasShrunk && !settings.allowShrink) {
     throw run.error(
-      `${count.rows} ${count.hasBatches ? 'rows' : 'tasks'} have a result, but ${lastCount} had one before, so ` +
+      `${newCount} ${newCount === count.tasks ? 'tasks' : 'rows'} have a result, but ${lastCount} had one before, so ` +
         'incremental has forgotten nothing. Check the input and the failed tasks. If that is intended, set ' +
         'allowShrink (--allow-shrink) for one run',
     );
   }
-  const counts: StoredCounts = { resultCount: count.rows, rowCount: count.rows, hasUncountedResults: false };
-  journal.noteInJob(counts);
+  journal.noteInJob({ resultCount: count.tasks, rowCount: count.rows });
   const absent = [...earlier.seqs(AWAITED)];
   yield* run.forgetInSteps(absent);
   settings.onForget?.(absent.length);

@@ -14,6 +14,8 @@ const { closeSync, fstatSync, openSync, readdirSync, readSync } = fs;
  */
 const LIST_AGE_MS = 50;
 const SMALLEST_PAGE = 512n;
+/** If Node's permission model forbids the listing, the first descriptors are tried one by one. */
+const PROBED_DESCRIPTORS = 1024;
 /** The owner of a descriptor may close it at any time. One that is only for writing fails each attempt. */
 const MAX_ATTEMPTS = 10;
 
@@ -39,9 +41,7 @@ export function* chunksOf(path: string, status: BigIntStats): Generator<Buffer, 
 
 function readChunk(path: string, status: BigIntStats, position: number): Buffer {
   const identity = identityOf(status);
-  if (status.size % SMALLEST_PAGE === 0n) listDescriptors();
-  // Node's permission model may forbid the listing.
-  else if (performance.now() - listedAt > LIST_AGE_MS) tryOr(listDescriptors);
+  if (status.size % SMALLEST_PAGE === 0n || performance.now() - listedAt > LIST_AGE_MS) listDescriptors();
 
   for (let attempts = 0; descriptors.has(identity); attempts++) {
     if (attempts === MAX_ATTEMPTS) throw new Error(`${path} is open, and cannot be read`);
@@ -68,9 +68,10 @@ function readAt(descriptor: number, position: number): Buffer {
 
 function listDescriptors(): void {
   if (process.platform === 'win32') return;
-  listedAt = performance.now();
-  const numbers = readdirSync(process.platform === 'linux' ? '/proc/self/fd' : '/dev/fd').map(Number);
+  const folder = process.platform === 'linux' ? '/proc/self/fd' : '/dev/fd';
+  const numbers = tryOr(() => readdirSync(folder).map(Number)) ?? [...Array(PROBED_DESCRIPTORS).keys()];
   descriptors = new Map(numbers.map((descriptor) => [identityAt(descriptor), descriptor]));
+  listedAt = performance.now();
 }
 
 const identityOf = ({ dev, ino }: BigIntStats): string => `${dev} ${ino}`;

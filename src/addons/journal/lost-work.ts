@@ -11,13 +11,11 @@ import { describeThrown } from '../../utils/describe.js';
 import type { SessionPool } from '../pool-api.js';
 import { lockJournal } from './connection.js';
 import { checkWritable } from './paths.js';
-import { type ResultCount, raiseCounts } from './result-count.js';
 import { JournalWriter } from './storage.js';
 
 interface WatchedRun {
   readonly path: string;
   readonly realPath: string;
-  readonly count: ResultCount;
   /** Calls `action` as soon as no run of this thread has the journal open. */
   readonly whenClosed: (realPath: string, action: () => void) => void;
   readonly pool: SessionPool;
@@ -58,7 +56,7 @@ export class LostWorkWatch {
 
   private forget(): void {
     const { seqs, times } = this;
-    const { path, realPath, count } = this.run;
+    const { path, realPath } = this.run;
     // A failure runs again anyway, and may be the only record of its task.
     const deletion =
       `DELETE FROM outcomes WHERE status = 'done' AND seq BETWEEN ${seqs.min} AND ${seqs.max} ` +
@@ -71,10 +69,7 @@ export class LostWorkWatch {
       checkWritable(path, realPath);
       unlock = lockJournal(path, realPath);
       journal = new JournalWriter(path, realPath, 'always', noop);
-      // The next run would count the rows that are deleted here.
-      journal.deleteBetweenRuns(deletion, (job) =>
-        job.hasUncountedResults ? raiseCounts(job, count.tasks, count.rows) : undefined,
-      );
+      journal.deleteBetweenRuns(deletion);
     } catch (error) {
       warnAndFail(
         'REARGUARD_JOURNAL_NOT_CORRECTED',

@@ -113,8 +113,10 @@ interface JobVersion {
   /** The table `files` has what the workers have read for all outcomes. */
   readonly recordsFiles?: boolean | undefined;
   readonly hasEndedByFailure?: boolean | undefined;
-  /** How many tasks, or rows of batches, had a result after the last complete incremental run. See `result-count.ts`. */
+  /** How many tasks had a result after the last complete incremental run. It outlasts a change of the version. */
   readonly resultCount?: number | undefined;
+  /** The same with a batch as its rows, if that is known. Until a run is complete, it is the most that one has reached. */
+  readonly rowCount?: number | undefined;
   /** The latest run was not incremental, so it may have added results without counting them. */
   readonly hasUncountedResults?: boolean | undefined;
 }

@@ -191,6 +191,14 @@ describe('many files with one name', () => {
     expect([await build(POSTS), await build(downloading)]).toEqual([[], ['new 14', 'new 29']]);
   });
 
+  it('run no other task again, if they are outputs and some were replaced', async () => {
+    const solver = "({ id, name, text }) => (fs.writeFileSync(at('posts/' + id + '/' + name), String(text)), id)";
+    const { build } = blog(solver);
+    const edited = POSTS.map((post) => ({ ...post, text: post.id < 20 ? 'new' : undefined }));
+    await build(POSTS.map((post) => ({ ...post, text: undefined })));
+    expect([(await build(edited)).length, await build(edited)]).toEqual([20, []]);
+  });
+
   it('run a task again that has used none of them, because any could be its own', async () => {
     const { build } = blog("({ id, name }) => (id === 0 ? 'draft' : read('posts/' + id + '/en/' + name))");
     await build(POSTS);
@@ -322,6 +330,19 @@ describe('content decides, so nothing runs again', () => {
     await build(PAGES);
     write(site);
     expect(await build(PAGES)).toEqual([]);
+  });
+
+  it('after a checkout, if the worker looks at a file by another path, or imports the file of a task', async () => {
+    const solver = `async (path) => [
+      fs.existsSync(relative('.', at('title.txt'))) && read('title.txt'),
+      (await import(pathToFileURL(path))).default,
+    ]`;
+    const head = "import { relative } from 'node:path';\nimport { pathToFileURL } from 'node:url';";
+    const site = { ...SITE, 'worker.mjs': workerOf(solver, head) };
+    const { build, write, at } = incrementalProject(site);
+    await build([at('local.mjs')]);
+    write(site);
+    expect(await build([at('local.mjs')])).toEqual([]);
   });
 
   it('after a checkout, if the process has a file open meanwhile', async () => {

@@ -154,12 +154,19 @@ describe.each<[string, (rows: unknown[]) => unknown]>([
     expect(await night(1_000, 500)).toHaveLength(2);
   });
 
-  it('in a journal that has counted it as one task', async () => {
+  it('from the first complete run on, in a journal that has counted only tasks', async () => {
     const { night, path } = batched();
-    await night(2_000, 200);
-    editJob(path, "json_set(json_remove(value, '$.rowCount'), '$.resultCount', 10)");
-    await expect(night(400, 200)).rejects.toThrow('400 rows have a result, but 2000 had one');
+    await night(2_000, 10);
+    editJob(path, "json_remove(value, '$.rowCount')");
+    await expect(night(400, 10)).rejects.toThrow('40 tasks have a result, but 200 had one');
+    expect(await night(2_000, 10)).toHaveLength(200);
     expect(await night(2_000, 1_000)).toHaveLength(2);
+  });
+
+  it('only once, if unfinished runs have formed other batches', async () => {
+    const { night } = batched();
+    for (const count of [200, 170, 130]) await expect(night(1_000, count, { breaksOff: true })).rejects.toThrow('lost');
+    expect(await night(1_000, 500)).toHaveLength(2);
   });
 });
 
