@@ -152,7 +152,7 @@ describe('incomplete streams', () => {
       }
       const ended = withFrozenClock(() => taken(solveOn(own, broken())));
       await own.close();
-      expect((await ended).error).toMatchObject({ name: 'SourceError' });
+      expect((await ended).error).toMatchObject({ message: 'broken' });
     });
   });
 

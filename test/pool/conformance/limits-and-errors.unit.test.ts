@@ -2,7 +2,7 @@ import type { PoolOptions, SolveOptions } from 'rearguard';
 import { inlineWorker } from 'rearguard/testing';
 import { catchError, type Observable, of, Subject, throwError } from 'rxjs';
 import { describe, expect, it } from 'vitest';
-import { error, marbles, noX, project, upper, VARIANTS } from './variants.js';
+import { error, marbles, noX, project, sourceErrorOf, upper, VARIANTS } from './variants.js';
 
 describe('limits', () => {
   describe.each(VARIANTS)('the slots of %s', (_, solve) => {
@@ -58,7 +58,7 @@ describe('limits', () => {
   const retry = { count: 1, delay: (length: unknown) => length as number };
   const TASKS = { a: 'a6', b: 'b1', c: 'c3', x: 'x2' };
 
-  describe.each(VARIANTS)('the result order of %s', (_, solve) => {
+  describe.each(VARIANTS)('the result order of %s', (variant, solve) => {
     it.each([
       ['of completion', false, 'abc|', '--b--c(a|)'],
       ['of the tasks, so early results wait', true, 'abc|', '------(abc|)'],
@@ -68,7 +68,7 @@ describe('limits', () => {
       marbles(({ cold, expectObservable, expectSubscriptions }) => {
         const source = cold<string>(tasks, TASKS);
         const result$ = solve(source, long, { size: 1 }, { retry, ordered });
-        expectObservable(result$).toBe(expected, undefined, error('SourceError'));
+        expectObservable(result$).toBe(expected, undefined, sourceErrorOf(variant));
         expectSubscriptions(source.subscriptions).toBe('^--!');
       })();
     });

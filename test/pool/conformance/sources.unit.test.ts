@@ -4,9 +4,9 @@ import { concatMap, ignoreElements, map, type Observable, of, Subject, take, tap
 import { describe, expect, it } from 'vitest';
 import type { Overflow } from '../../../src/scheduler/types.js';
 import { solveOn } from '../../support/solve-on.js';
-import { error, marbles, noX, project, upper, VARIANTS } from './variants.js';
+import { error, marbles, noX, project, sourceErrorOf, upper, VARIANTS } from './variants.js';
 
-describe.each(VARIANTS)('the source of %s', (_, solve) => {
+describe.each(VARIANTS)('the source of %s', (variant, solve) => {
   it(
     'is empty: completes immediately',
     marbles(({ cold, expectObservable, expectSubscriptions }) => {
@@ -36,10 +36,10 @@ describe.each(VARIANTS)('the source of %s', (_, solve) => {
   );
 
   it(
-    'throws immediately: errors with a SourceError',
+    'throws immediately: passes the error on, which only workerPool wraps',
     marbles(({ cold, expectObservable, expectSubscriptions }) => {
       const source = cold<string>('#', undefined, 'broken');
-      const failure = error('SourceError', { cause: 'broken' });
+      const failure = sourceErrorOf(variant, 'broken');
       expectObservable(solve(source, upper, { size: 1 })).toBe('#', undefined, failure);
       expectSubscriptions(source.subscriptions).toBe('          (^!)');
     }),
@@ -50,7 +50,7 @@ describe.each(VARIANTS)('the source of %s', (_, solve) => {
     marbles(({ cold, expectObservable, expectSubscriptions }) => {
       const source = cold<string>('-a--b---#');
       const expected = '           -A--B---#';
-      expectObservable(solve(source, upper, { size: 1 })).toBe(expected, undefined, error('SourceError'));
+      expectObservable(solve(source, upper, { size: 1 })).toBe(expected, undefined, sourceErrorOf(variant));
       expectSubscriptions(source.subscriptions).toBe(' ^-------!');
     }),
   );
@@ -62,7 +62,7 @@ describe.each(VARIANTS)('the source of %s', (_, solve) => {
       const a = cold<string>('     i---j---|');
       const b = cold<string>('      -x--y---z-|');
       const expected = '           i-x-jy---z-#';
-      expectObservable(solve(source, project({ a, b }), { size: 2 })).toBe(expected, undefined, error('SourceError'));
+      expectObservable(solve(source, project({ a, b }), { size: 2 })).toBe(expected, undefined, sourceErrorOf(variant));
       expectSubscriptions(source.subscriptions).toBe(' ^---!');
       expectSubscriptions(a.subscriptions).toBe('      ^-------!');
       expectSubscriptions(b.subscriptions).toBe('      -^---------!');
@@ -76,7 +76,7 @@ describe.each(VARIANTS)('the source of %s', (_, solve) => {
       const a = cold<string>('     ---i|');
       const b = cold<string>('         ---x|');
       const expected = '           ---i---x#';
-      expectObservable(solve(source, project({ a, b }), { size: 1 })).toBe(expected, undefined, error('SourceError'));
+      expectObservable(solve(source, project({ a, b }), { size: 1 })).toBe(expected, undefined, sourceErrorOf(variant));
       expectSubscriptions(source.subscriptions).toBe(' ^--!');
       expectSubscriptions(a.subscriptions).toBe('      ^---!');
       expectSubscriptions(b.subscriptions).toBe('      ----^---!');
@@ -316,7 +316,7 @@ describe('overflow', () => {
 /** Calls a handler for each result. The handler acts on the source of the stream. */
 const answering = (answers: Readonly<Record<string, () => void>>) => tap((result: string) => answers[result]?.());
 
-describe.each(VARIANTS)('%s with feedback into its own source', (_, solve) => {
+describe.each(VARIANTS)('%s with feedback into its own source', (variant, solve) => {
   it(
     'solves a task that is pushed from within next',
     marbles(({ cold, expectObservable }) => {
@@ -370,7 +370,7 @@ describe.each(VARIANTS)('%s with feedback into its own source', (_, solve) => {
       const expected = '     ---ik-j--#';
       const answers = { i: () => source.error('enough') };
       const result$ = solve(source, project({ a, b }), { size: 2 }).pipe(answering(answers));
-      expectObservable(result$).toBe(expected, undefined, error('SourceError', { cause: 'enough' }));
+      expectObservable(result$).toBe(expected, undefined, sourceErrorOf(variant, 'enough'));
     }),
   );
 

@@ -52,3 +52,7 @@ export const noX: Worker = inlineWorker((letter: string) => {
 
 /** Matches an error with this name and these fields. */
 export const error = (name: string, fields: object = {}): unknown => expect.objectContaining({ name, ...fields });
+
+/** What a variant emits for an error of its source. In marbles, that error is `'error'` by default. */
+export const sourceErrorOf = (variant: string, cause = 'error'): unknown =>
+  variant === 'workerPool()' ? error('SourceError', { cause }) : cause;

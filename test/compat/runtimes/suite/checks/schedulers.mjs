@@ -112,7 +112,7 @@ export const checks = {
       );
     }),
 
-  'if the scheduler throws, the tasks before are finished, and then the stream ends with a SourceError': () =>
+  'if the scheduler throws, the tasks before are finished, and then the stream ends with its error': () =>
     withSharedPool(async (pool) => {
       const results = collector();
       function* torn() {
@@ -124,8 +124,7 @@ export const checks = {
           .pipe(solveWith(pool, { ordered: true }))
           .forEach(results.next),
       );
-      assert.ok(error instanceof SourceError);
-      assert.ok(error.cause instanceof RangeError);
+      assert.ok(error instanceof RangeError);
       assert.deepEqual(results.values, [1, 2, 3]);
     }),
 
@@ -209,14 +208,13 @@ export const checks = {
       assert.equal(cells[1], 1);
     }),
 
-  'if the scheduler in its own thread throws, the stream ends with a SourceError after the tasks before': () =>
+  'if the scheduler in its own thread throws, the stream ends with its error after the tasks before': () =>
     withSharedPool(async (pool) => {
       const results = collector();
       const torn = fromThread(inThread, { cells: twoCells(), to: 3, failing: true });
       const error = await errorOf(pullFrom(torn).pipe(solveWith(pool)).forEach(results.next));
-      assert.ok(error instanceof SourceError);
-      assert.ok(error.cause instanceof RangeError);
-      assert.equal(error.cause.message, 'the list is torn');
+      assert.ok(error instanceof RangeError);
+      assert.equal(error.message, 'the list is torn');
       assert.equal(results.values.length, 3);
     }),
 };
