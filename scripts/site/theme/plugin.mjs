@@ -4,6 +4,7 @@ import { join, relative } from 'node:path';
 import { fileURLToPath, pathToFileURL } from 'node:url';
 import { Application, Converter, DefaultTheme, JSX, MarkdownEvent, PageEvent, RendererEvent } from 'typedoc';
 import { drawMarbles } from '../draw-marbles.mjs';
+import { showDetails } from './details-tag.mjs';
 import { showLinkedFiles } from './linked-files.mjs';
 import { linkNames } from './name-links.mjs';
 import { hideOpaqueDefinitions } from './opaque-types.mjs';
@@ -98,6 +99,7 @@ export function load(app) {
   });
 
   hideOpaqueDefinitions(app);
+  showDetails(app);
   app.converter.on(Converter.EVENT_END, ({ project }) => regroup(project));
   app.converter.on(Converter.EVENT_END, ({ project }) => linkOptions(project));
 

@@ -140,6 +140,13 @@ describe('the examples in doc comments', () => {
   });
 });
 
+// The block `@details` is only for the reference.
+it.each(['solveWith', 'workerPool'])('the hover of %s has about 200 words, tags included', (name) => {
+  const symbol = publicSymbols.get(name) as ts.Symbol;
+  const tags = symbol.getJsDocTags(checker).map((tag) => `@${tag.name} ${ts.displayPartsToString(tag.text)}`);
+  expect([summaryOf(symbol), ...tags].join(' ').match(/\S+/g)?.length).toBeLessThanOrEqual(210);
+});
+
 // If a summary exceeds the limit, keep the answer to the common question, and move the exact rules under `@remarks`.
 it(`no public summary has more than ${MAX_SUMMARY_WORDS} words, not counting code blocks`, () => {
   const lengths = [...publicSymbols].map(([name, symbol]) => {
