@@ -1,0 +1,95 @@
+// Inline workers let timers fire, and still follow virtual time.
+
+import { mock } from 'node:test';
+import { createPool, pullFrom, solveWith, workerPool } from 'rearguard';
+import { inlineWorker } from 'rearguard/testing';
+import { count, lastValueFrom, takeUntil, takeWhile, timer } from 'rxjs';
+import { TestScheduler } from 'rxjs/testing';
+import { afterEach, describe, expect, it, onTestFinished, vi } from 'vitest';
+import { pass } from '../support/fake-time.js';
+
+afterEach(() => void vi.useRealTimers());
+
+function* numbers(): Generator<number> {
+  for (let n = 0; ; n++) yield n;
+}
+
+const block = (ms: number): unknown => Atomics.wait(new Int32Array(new SharedArrayBuffer(4)), 0, 0, ms);
+const echo = inlineWorker((n: number) => n);
+
+describe('an endless job on inline workers lets a timer fire', () => {
+  /** Returns a function that is true until a timer has fired. A starved test cannot time out, so it throws instead. */
+  function untilTimer(): () => boolean {
+    const deadline = performance.now() + 10_000;
+    let hasFired = false;
+    let calls = 0;
+    return () => {
+      if (calls++ === 0) setTimeout(() => (hasFired = true), 1);
+      if (!hasFired && performance.now() > deadline) throw new Error('no timer has fired');
+      return !hasFired;
+    };
+  }
+
+  it.each([
+    ['a slow solver', () => block(30)],
+    ['a solver that is slow after an await', () => Promise.resolve().then(() => block(30))],
+    ['an endless generator', numbers],
+    [
+      'an endless async generator',
+      async function* () {
+        yield* numbers();
+      },
+    ],
+  ])('with %s', async (_, solve: () => unknown) => {
+    const results$ = workerPool({ scheduler: numbers, worker: inlineWorker(solve), size: 2, queueCapacity: 8 });
+    expect(await lastValueFrom(results$.pipe(takeWhile(untilTimer()), count()))).toBeGreaterThan(0);
+  });
+
+  it('while the date stands still', async () => {
+    vi.useFakeTimers({ toFake: ['Date'] });
+    const results$ = workerPool({ scheduler: numbers, worker: echo, queueCapacity: 8 });
+    expect(await lastValueFrom(results$.pipe(takeWhile(untilTimer()), count()))).toBeGreaterThan(0);
+  });
+
+  it('in a loop of calls', async () => {
+    await using pool = createPool(echo);
+    const isWaiting = untilTimer();
+    for (let n = 0; isWaiting(); n++) expect(await pool.run(n)).toBe(n);
+  });
+});
+
+describe('a job that blocks for more than a slice', () => {
+  const tasks = Array.from({ length: 5_000 }, (_, n) => n);
+  const worker = inlineWorker((n: number) => {
+    if (n === 100) block(1_010);
+    return n;
+  });
+  const isInOrder = (n: number, at: number): boolean => n === at;
+  const count$ = pullFrom(tasks).pipe(solveWith(worker, { size: 1, queueCapacity: 8 }), takeWhile(isInOrder), count());
+
+  it('takes no time in a marble test', () => {
+    new TestScheduler((actual, expected) => expect(actual).toEqual(expected)).run(({ expectObservable }) => {
+      expectObservable(count$.pipe(takeUntil(timer(1)))).toBe('(n|)', { n: tasks.length });
+    });
+  });
+
+  it("ends under Vitest's fake timers, which need not move", async () => {
+    vi.useFakeTimers();
+    expect(await lastValueFrom(count$)).toBe(tasks.length);
+  });
+
+  it('ends under the mock timers of node:test, which need not move', async () => {
+    mock.timers.enable();
+    onTestFinished(() => mock.timers.reset());
+    expect(await lastValueFrom(count$)).toBe(tasks.length);
+  });
+});
+
+it('does not wait for a turn because virtual time has passed', async () => {
+  vi.useFakeTimers();
+  await using pool = createPool(echo, { size: 1 });
+  await pool.run(1);
+  await pass(60_000);
+  const turn = new Promise((resolve) => process.nextTick(() => queueMicrotask(() => process.nextTick(resolve))));
+  expect(await Promise.race([pool.run(2), turn])).toBe(2);
+});
