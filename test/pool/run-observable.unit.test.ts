@@ -2,9 +2,9 @@
 
 import { AsyncLocalStorage } from 'node:async_hooks';
 import { getEventListeners } from 'node:events';
-import { createPool, mapAsync, OptionError, PoolClosedError, QueueFullError, TaskError } from 'rearguard';
+import { createPool, mapAsync, OptionError, PoolClosedError, QueueFullError, solveWith, TaskError } from 'rearguard';
 import { exposeSolver, exposeSolvers } from 'rearguard/worker';
-import { lastValueFrom, map, of, switchMap } from 'rxjs';
+import { lastValueFrom, map, of, Subject, switchMap, take, tap } from 'rxjs';
 import { describe, expect, it } from 'vitest';
 import { openInline } from '../support/inline-pool.js';
 import { expectNothingLeftBehind } from '../support/leaks.js';
@@ -23,6 +23,32 @@ describe('pool.run$', () => {
     expect(calls).toBe(0);
     expect(await all(count$)).toEqual([1]);
     expect(await all(count$)).toEqual([2]);
+  });
+
+  it('refuses a solver that streams, and shows a remedy that cancels the earlier query', async () => {
+    const closed: string[] = [];
+    function* matches(query: string): Generator<string> {
+      try {
+        for (let n = 1; ; n++) yield `${query} ${n}`;
+      } finally {
+        closed.push(query);
+      }
+    }
+    await using pool = createPool(exposeSolver(matches), { size: 1 });
+    await expect(all(pool.run$('a'))).rejects.toThrow('switchMap((query) => of(query).pipe(solveWith(pool)))');
+
+    const queries$ = new Subject<string>();
+    const found = all(
+      queries$.pipe(
+        switchMap((query) => of(query).pipe(solveWith(pool))),
+        tap((match) => match === 'a 2' && queries$.next('ab')),
+        take(4),
+      ),
+    );
+    queries$.next('a');
+    expect(await found).toEqual(['a 1', 'a 2', 'ab 1', 'ab 2']);
+    await pool.onIdle();
+    expect(closed).toContain('a');
   });
 
   it('uses the solver of a view, and the options of run', async () => {

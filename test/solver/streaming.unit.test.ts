@@ -115,7 +115,7 @@ describe('a source of streaming results', () => {
     await play(worker);
     expect(transcript(worker)).toEqual(['0!']);
     expect(failure(worker).message).toBe(
-      'the solver returned a Generator, but this task can have only one result: return an array, or use solveWith(pool) in place of run() or run$(). A task also has only one result with remote(), with a journal of redelivered messages, and with onOutcome but no processResult',
+      'the solver returned a Generator, but this task can have only one result: return an array, or use solveWith(pool) in place of run() or run$(), as in switchMap((query) => of(query).pipe(solveWith(pool))). A task also has only one result with remote(), with a journal of redelivered messages, and with onOutcome but no processResult',
     );
     expect(log.lines).toEqual([]);
   });
