@@ -5,7 +5,7 @@ import { lastValueFrom, toArray } from 'rxjs';
 import words from './words.worker.ts';
 
 // The real solver from the worker file, but without a thread.
-const counts$ = workerPool({ scheduler: ['one', 'two words'], worker: words });
+const counts$ = workerPool({ scheduler: ['one', 'two words'], worker: inlineWorker(words) });
 assert.deepEqual(await lastValueFrom(counts$.pipe(toArray())), [1, 2]);
 
 // A test double instead of the real solver.

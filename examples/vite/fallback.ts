@@ -14,10 +14,11 @@ export async function openPool() {
     await pool.terminate().catch(() => {});
   }
 
+  const { inlineWorker } = await import('rearguard/testing');
   const { default: inline } = await import('./primes.worker.ts');
   const solve: typeof inline.solve = async (task, context) => {
     await new Promise((resolve) => setTimeout(resolve));
     return inline.solve(task, context);
   };
-  return createPool({ ...inline, solve }, { size: 1 });
+  return createPool(inlineWorker({ ...inline, solve }), { size: 1 });
 }

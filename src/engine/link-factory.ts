@@ -2,8 +2,18 @@
 // machines.
 
 import type { SchedulerLike } from 'rxjs';
+import { DEVELOPMENT } from '#development';
 import { inlineLinks } from '#inline';
-import { afterPendingEvents, captureContext, captureOrigin, carriers, lingeringThreads, warn } from '#platform';
+import {
+  afterPendingEvents,
+  captureContext,
+  captureOrigin,
+  carriers,
+  isTestRun,
+  lingeringThreads,
+  warn,
+  warnOnce,
+} from '#platform';
 import { SERVER } from '#server';
 import {
   LagCompensatedClock,
@@ -24,6 +34,11 @@ import type { CheckedWorker } from '../workers/check-worker.js';
 import type { OpenLink } from '../workers/link.js';
 import { Supervisor, type SupervisorConfig } from '../workers/supervisor.js';
 import { threadLinks } from '../workers/thread-link.js';
+
+const ON_MAIN_THREAD =
+  'All tasks run on this thread, because the pool was given the export of a worker file. To use workers, import that ' +
+  "file with `import type`, and pass its URL: new URL('./solve.worker.ts', import.meta.url). To stay on this thread, " +
+  'pass inlineWorker(solver) from rearguard/testing.';
 
 /** Creates the supervisor of a pool. It starts all workers, including later ones, in the current async context. */
 export function createSupervisor(
@@ -63,6 +78,7 @@ export function openLinks<T, R>(worker: CheckedWorker<T, R>, options: CheckedPoo
   if (worker.kind === 'inline') {
     // An inline worker runs on this thread. `inlineWorker` brings its own `links`, and `faults` to inject in tests.
     const { faults, links = inlineLinks } = worker;
+    if (DEVELOPMENT && !worker.links && !isTestRun()) warnOnce('REARGUARD_MAIN_THREAD', () => ON_MAIN_THREAD);
     const module = { ...worker, solve: spread ? spreading(worker) : worker.solve };
     return links({ ...linkConfig, module: module as never, faults, clock: clockOf(worker) });
   }

@@ -46,6 +46,12 @@ export const debugging = {
  */
 export const isDevelopment = (): boolean => tryOr(() => process.env.NODE_ENV) !== 'production';
 
+const TEST_VARIABLES = ['VITEST', 'JEST_WORKER_ID', 'NODE_TEST_WORKER_ID'];
+
+/** Whether the environment names a test runner. AVA and Bun set only `NODE_ENV`, and Mocha sets nothing. */
+export const isTestRun = (): boolean | undefined =>
+  tryOr(() => process.env.NODE_ENV === 'test' || TEST_VARIABLES.some((name) => process.env[name]));
+
 /** The inspector flags of a worker process. */
 export interface DebugPort {
   readonly port: number;
