@@ -94,7 +94,11 @@ export class ReferenceContext extends DefaultThemeRenderContext {
   #entryPoint(module) {
     const page = (each) => (each.isReference() ? each.getTargetReflectionDeep() : each);
     const sections = module.groups.map(({ title, children }) => ({ title, children: children.map(page) }));
-    return all(this.commentSummary(module), prose(table(this, sections, 'Name', ['Meaning'])));
+    const summary = this.commentSummary(module);
+    if (module.name !== 'rearguard') return all(summary, prose(table(this, sections, 'Name', ['Meaning'])));
+    // A newcomer starts here, and also needs the essentials that a worker file imports from its own entry point.
+    const [essentials] = pagesByUse(module.project);
+    return all(summary, prose(table(this, sections.with(0, essentials), 'Name', ['Meaning', 'Entry point'])));
   }
 
   /** A heading and what follows it, or nothing if nothing follows. Those of a page are listed beside it. */
