@@ -36,6 +36,12 @@ const WITH_MSGPACKR = {
   pool: 'rearguard',
   env: { BENCH_SERIALIZER: 'msgpackr' },
 };
+const WITH_OUTCOMES = {
+  name: 'rearguard-outcomes',
+  label: 'rearguard with outcomes',
+  pool: 'rearguard',
+  env: { BENCH_OUTCOMES: '1' },
+};
 const NO_POOL = { name: 'no-pool', label: 'solver only (no pool)', pool: 'no-pool' };
 const LOOP = { name: 'loop', label: 'plain loop', pool: 'loop' };
 
@@ -50,7 +56,7 @@ export const JOBS = [
   {
     name: 'rows',
     title: 'Split lines into records',
-    contestants: [REARGUARD, ...PEERS, NO_POOL, LOOP],
+    contestants: [REARGUARD, WITH_OUTCOMES, ...PEERS, NO_POOL, LOOP],
     input: () => repeated(4, sourceLines()),
   },
   {

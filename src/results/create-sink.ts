@@ -11,7 +11,7 @@ import type { ProcessingOptions } from './sink-item.js';
 /**
  * Builds the sinks through which the outcomes of a stream's tasks pass, and returns the first. The sinks in brackets
  * exist only if an option needs them: `OrderedSink` restores the order of the tasks, and `ProcessingSink` calls
- * `processResult`, `deadLetters` and `onOutcome`.
+ * `processResult`, `deadLetters` and `onOutcome`, and builds the values of `outcomes`.
  *
  * dispatcher → [OrderedSink] → [ProcessingSink] → ResultBuffer → consumer
  */

@@ -7,5 +7,10 @@ const WORKER = new URL('../workers/rearguard.mjs', import.meta.url);
 export async function open(size, worker = WORKER) {
   const pool = createPool(worker, { size, ...options });
   await pool.waitUntilReady();
-  return { run: (tasks, take) => pullFrom(tasks).pipe(solveWith(pool)).forEach(take), close: () => pool.close() };
+  const results = (tasks, take) => pullFrom(tasks).pipe(solveWith(pool)).forEach(take);
+  const outcomes = (tasks, take) =>
+    pullFrom(tasks)
+      .pipe(solveWith(pool, { outcomes: true }))
+      .forEach(({ result }) => take(result));
+  return { run: process.env.BENCH_OUTCOMES ? outcomes : results, close: () => pool.close() };
 }

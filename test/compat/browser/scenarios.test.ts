@@ -215,6 +215,14 @@ describe.each(variants)('$browser, from $name', (variant) => {
     });
   });
 
+  test('with outcomes: true, a failure is a value in its place', async () => {
+    expect(await run('outcomes')).toEqual([
+      ['throw', expect.objectContaining({ name: 'TaskError', cause: odd('no') })],
+      ['echo', 0],
+      ['echo', 1],
+    ]);
+  });
+
   test('an uncaught error ends the worker and is reported', async () => {
     expect(await run('throwsOutside')).toEqual(onceLost(1, [lost('outside', { cause: odd('outside') })]));
   });

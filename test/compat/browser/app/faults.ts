@@ -36,6 +36,14 @@ async function mixed(bad: Task[], more: SolveOptions<Task, number> & PoolOptions
   return { done, lostWorkers, failures };
 }
 
+export async function outcomes() {
+  const scheduler: Task[] = [{ do: 'throw', message: 'no' }, ...echoes(2)];
+  const values = await Array.fromAsync(
+    workerPool({ scheduler, worker: anyWorker, size: 2, ordered: true, outcomes: true }),
+  );
+  return values.map(({ task, result, error }) => [task.do, error ? describeError(error) : result]);
+}
+
 export const solverThrows = () => mixed([{ do: 'throw', message: 'no' }]);
 export const throwsOutside = () => mixed([{ do: 'throw-outside' }]);
 export const rejectsOutside = () => mixed([{ do: 'reject-outside' }]);
