@@ -116,7 +116,7 @@ describe('outcomes: true', () => {
         deadLetters: ({ task }) => note(`dead ${task}`),
         processResult: (result) => wait(100).then(() => result + 1),
         onOutcome: ({ task, status }) => note(`${status} ${task}`),
-      }).forEach((outcome) => log.push(summary(outcome)));
+      }).forEach((outcome) => void log.push(summary(outcome)));
       expect(log).toEqual(['dead 1', 'failed 1', '1: TaskError', 'done 2', '2: 21']);
     }));
 
@@ -135,7 +135,7 @@ describe('outcomes: true', () => {
   ])('fails if %s throws', async (callback, task) => {
     const values: unknown[] = [];
     const job$ = workerPool({ scheduler: [task], worker: failsIfOdd, outcomes: true, [callback]: fail });
-    await expect(job$.forEach((value) => values.push(value))).rejects.toThrow(/^bad$/);
+    await expect(job$.forEach((value) => void values.push(value))).rejects.toThrow(/^bad$/);
     expect(values).toEqual([]);
   });
 

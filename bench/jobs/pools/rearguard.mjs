@@ -11,6 +11,6 @@ export async function open(size, worker = WORKER) {
   const outcomes = (tasks, take) =>
     pullFrom(tasks)
       .pipe(solveWith(pool, { outcomes: true }))
-      .forEach(({ result }) => take(result));
+      .forEach(({ result }) => void take(result));
   return { run: process.env.BENCH_OUTCOMES ? outcomes : results, close: () => pool.close() };
 }
