@@ -7,9 +7,11 @@ export const COMPACT_THRESHOLD = 1024;
 export class ArrayQueue<V> {
   private values: (V | undefined)[] = [];
   private head = 0;
+  /** The first free place. A short queue keeps its array when it empties, because most hold one value at a time. */
+  private tail = 0;
 
   get size(): number {
-    return this.values.length - this.head;
+    return this.tail - this.head;
   }
 
   peek(): V | undefined {
@@ -17,7 +19,7 @@ export class ArrayQueue<V> {
   }
 
   push(value: V): void {
-    this.values.push(value);
+    this.values[this.tail++] = value;
   }
 
   /** Takes the value that has waited longest. The queue must not be empty. */
@@ -31,26 +33,22 @@ export class ArrayQueue<V> {
 
   /** Takes up to `count` values, those that have waited longest first. */
   takeUpTo(count: number): V[] {
-    const end = Math.min(this.head + count, this.values.length);
-    const taken = this.values.slice(this.head, end) as V[];
-    if (end < this.values.length) this.values.fill(undefined, this.head, end);
-    this.moveTo(end);
+    const taken = new Array<V>(Math.min(count, this.size));
+    for (let at = 0; at < taken.length; at++) taken[at] = this.take();
     return taken;
   }
 
   clear(): void {
     this.values = [];
     this.head = 0;
+    this.tail = 0;
   }
 
   private moveTo(head: number): void {
-    if (head === this.values.length) {
-      this.clear();
-      return;
-    }
-    const shouldCompact = head > COMPACT_THRESHOLD && head * 2 > this.values.length;
-    if (shouldCompact) this.values = this.values.slice(head);
-    this.head = shouldCompact ? 0 : head;
+    const shouldCompact = head > COMPACT_THRESHOLD && head * 2 > this.tail;
+    if (shouldCompact) this.values = this.values.slice(head, this.tail);
+    this.head = shouldCompact || head === this.tail ? 0 : head;
+    this.tail -= head - this.head;
   }
 }
 
