@@ -10,6 +10,8 @@ export const SMALL_TASK_BYTES = 2048;
 
 /** The maximum number of objects that one estimate looks into. */
 const MAX_OBJECTS = 1024;
+/** This many rows usually show that a batch is large. */
+const FEW_OBJECTS = 4;
 /** Primitives and buffers are cheap to measure, so this many are read for each object that the budget allows. */
 const MEMBERS_PER_OBJECT = 32;
 /** When objects are sampled, the sample is kept small enough to give each this budget for its nested objects. */
@@ -37,6 +39,11 @@ export const estimateBytes = (value: unknown, seen?: WeakSet<object>): number =>
 export const estimateTaskBytes = (task: unknown, seen?: WeakSet<object>): number =>
   estimate(task, seen, 'limited-fields');
 
+/** Whether a task exceeds `SMALL_TASK_BYTES`. For most that do, a few of their objects show it. */
+export const isLargeTask = (task: unknown): boolean =>
+  estimate(task, undefined, 'limited-fields', FEW_OBJECTS) > SMALL_TASK_BYTES ||
+  estimateTaskBytes(task) > SMALL_TASK_BYTES;
+
 /** Whether the fields of a table's rows count against the budget, so that fewer rows of a wide table are read. */
 type TableEffort = 'all-fields' | 'limited-fields';
 
@@ -46,11 +53,16 @@ interface Walk {
   readonly effort: TableEffort;
 }
 
-function estimate(value: unknown, seen: WeakSet<object> | undefined, effort: TableEffort): number {
+function estimate(
+  value: unknown,
+  seen: WeakSet<object> | undefined,
+  effort: TableEffort,
+  budget = MAX_OBJECTS,
+): number {
   if (!isObject(value)) return primitiveBytes(value);
   try {
     const walk = { seen: seen ?? new Set(), effort };
-    return Math.min(Math.round(objectBytes(value, MAX_OBJECTS, walk)), Number.MAX_SAFE_INTEGER);
+    return Math.min(Math.round(objectBytes(value, budget, walk)), Number.MAX_SAFE_INTEGER);
   } catch {
     // A proxy, or an object that imitates a known type. Cloning it will report the error.
     return WORD;
