@@ -9,6 +9,7 @@ import { countSharedOnce, WORD } from './byte-size.js';
 import { nativeBytes } from './estimate-bytes.js';
 import { objectTagOf } from './object-graph.js';
 import * as format from './value-format.js';
+import { addGarbageFor } from './young-garbage.js';
 
 /** Creates an object from the values in `stack`, starting at index `from`. */
 export type MakeRecord = (stack: readonly unknown[], from: number) => object;
@@ -241,6 +242,7 @@ export class ValueReader {
     const native = this.natives[this.nextNative++];
     // Mark shared memory as known, so that it does not count as new if this thread sends it back.
     if (native) countSharedOnce(native);
+    if (native instanceof ArrayBuffer) addGarbageFor(native);
     // A number after the last native is the size of the shared memory that was new to the sender.
     const sharedBytes = this.natives[this.nextNative];
     this.extraBytes += nativeBytes(native) + (typeof sharedBytes === 'number' ? sharedBytes : 0);
