@@ -7,6 +7,7 @@ import { JournalError } from './journal-error.js';
 
 const SQLITE_BUSY = 5;
 export const SQLITE_CORRUPT = 11;
+export const SQLITE_FULL = 13;
 export const SQLITE_NOTADB = 26;
 
 export type SqlValue = string | number | Uint8Array | null;

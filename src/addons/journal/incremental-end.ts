@@ -47,5 +47,4 @@ export function* forgetAbsentTasks(run: JournalRun): Steps {
     dependencies.giveUpOldVersions();
     yield* run.updateFiles(dependencies);
   }
-  yield* journal.compact(count.tasks);
 }

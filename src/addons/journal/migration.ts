@@ -2,7 +2,6 @@
 
 /** The step at index `n` turns format `n + 1` into the next one. A released step must never change. */
 const STEPS = [
-  // The table starts empty, because each run restores the entries that it lacks.
   `DROP INDEX outcomes_id;
 CREATE TABLE ids (hash INTEGER, seq INTEGER, PRIMARY KEY (hash, seq)) WITHOUT ROWID;
 PRAGMA user_version = 2;`,
@@ -28,6 +27,8 @@ CREATE TABLE readers (
   PRIMARY KEY (seq, name, path)
 ) WITHOUT ROWID;
 PRAGMA user_version = 5;`,
+  `DROP TABLE ids;
+PRAGMA user_version = 6;`,
 ];
 
 /** Returns the SQL that turns a journal of this format into a current one. It is empty if there is nothing to do. */

@@ -7,7 +7,7 @@ import type { JobIdentity } from './job-identity.js';
 
 /** "RGJL" in ASCII. It distinguishes a journal from other SQLite databases. */
 export const APPLICATION_ID = 0x52474a4c;
-export const SCHEMA_VERSION = 5;
+export const SCHEMA_VERSION = 6;
 
 /** Users query these tables, so the manual lists them, and a change needs a new version and a migration. */
 export const SCHEMA: string = `
@@ -34,7 +34,6 @@ CREATE UNIQUE INDEX outcomes_number ON outcomes (number) WHERE number IS NOT NUL
 CREATE UNIQUE INDEX outcomes_child ON outcomes (child) WHERE child IS NOT NULL;
 CREATE TABLE child_tasks (child INTEGER PRIMARY KEY, task TEXT NOT NULL, checksum INTEGER NOT NULL);
 CREATE TABLE segments (segment INTEGER PRIMARY KEY, results TEXT NOT NULL, checksum INTEGER NOT NULL);
-CREATE TABLE ids (hash INTEGER, seq INTEGER, PRIMARY KEY (hash, seq)) WITHOUT ROWID;
 CREATE TABLE files (
   path TEXT NOT NULL,
   name TEXT NOT NULL,
@@ -135,7 +134,7 @@ export interface Meta {
 export const checksumOf = (columns: readonly SqlValue[]): number => crc32(columns.join('\n'));
 
 /** An id with a NUL or a lone surrogate is stored as a UTF-16 blob, because SQLite's text functions would change it. */
-export const encodeId = (id: string): SqlValue =>
+export const encodeId = (id: string): string | Uint8Array =>
   /[\0\p{Surrogate}]/u.test(id) ? new Uint8Array(Buffer.from(id, 'utf16le')) : id;
 
 export const decodeId = (id: string | Uint8Array): string =>

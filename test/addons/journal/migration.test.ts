@@ -186,7 +186,7 @@ describe.each(FORMATS.slice(0, -1))('the migration from format %i', (format) => 
   it('leaves the old format if any statement fails, and the next run makes up for it', async () => {
     const steps: string[] = [];
     const stopListing = beforeEachStatement((statement) => {
-      if (/^(CREATE|DROP|ALTER|DELETE FROM files|PRAGMA user_version)/.test(statement)) steps.push(statement);
+      if (/^(CREATE(?! TEMP)|DROP|ALTER|DELETE FROM files|PRAGMA user_version)/.test(statement)) steps.push(statement);
     });
     await run(storedJournal(format, 'ids'), 'ids');
     stopListing();

@@ -220,6 +220,5 @@ it('gives the space of forgotten tasks back, and still finds the others', async 
   const { size } = statSync(path);
   await night(range(100), { journal: { allowShrink: true } });
   expect(statSync(path).size).toBeLessThan(size / 20);
-  expect(sql(path, 'SELECT count(*) FROM ids WHERE seq NOT IN (SELECT seq FROM outcomes)')).toEqual([[0]]);
   expect(await night(range(101))).toMatchObject({ ran: [100], error: undefined });
 });
