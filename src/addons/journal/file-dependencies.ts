@@ -38,10 +38,6 @@ export function observerOf(journal: string): string {
 /** A task that has used none of the files with one of its names is compared with this many. With more, it runs again. */
 const MAX_NAMESAKES = 16;
 
-/** @param paths - by the strings that name them */
-const pathsNamedBy = (task: unknown, paths: ReadonlyMap<string, string>): string[] =>
-  stringsOf(task).flatMap((text) => paths.get(text) ?? paths.get(tailOf(text)) ?? []);
-
 /** The files that the outcomes of one journal depend on, during one run. */
 export class Dependencies {
   private readonly table: FileTable;
@@ -49,14 +45,7 @@ export class Dependencies {
   /** The rows that `check` has found outdated, each with the row that is to replace it, if any. */
   private readonly outdated: [FileRow, FileRow?][] = [];
   /** The path of each file that has changed, by the string with which a task names it, and by all its tails. */
-  private changedNames = new Map<string, string>();
-  /**
-   * The rows of named files that are gone. They and the outcomes of their tasks stay until `giveUpMissingFiles`, because
-   * the input may be only a part of the job, and the files may come back.
-   */
-  private missing: FileRow[] = [];
-  /** Like `changedNames`, for those files. */
-  private readonly missingNames = new Map<string, string>();
+  private readonly changedNames = new Map<string, string>();
   /** Whether a task of an earlier run names a file. */
   private hasNamedFiles = false;
   /** The files that this run had to hash again, so that it need not do so for each task. */
@@ -91,7 +80,6 @@ export class Dependencies {
     if (reason) {
       this.outdated.length = 0;
       this.changedNames.clear();
-      this.missing = [];
     }
     return reason;
   }
@@ -101,8 +89,9 @@ export class Dependencies {
     const seqs: number[] = [];
     /** The changed files that all tasks so far name, such as the database into which the job saves. */
     let namedByAll: string[] | undefined;
-    for (const [seq, task] of this.changedNames.size > 0 ? outcomes : []) {
-      const paths = pathsNamedBy(task, this.changedNames);
+    const { changedNames } = this;
+    for (const [seq, task] of changedNames.size > 0 ? outcomes : []) {
+      const paths = stringsOf(task).flatMap((text) => changedNames.get(text) ?? changedNames.get(tailOf(text)) ?? []);
       if (paths.length > 0) seqs.push(seq);
       namedByAll = namedByAll?.filter((each) => paths.includes(each)) ?? paths;
       yield;
@@ -119,21 +108,8 @@ export class Dependencies {
     return this.changedShared.length > 0;
   }
 
-  namesMissingFile(task: unknown): boolean {
-    return this.missing.length > 0 && pathsNamedBy(task, this.missingNames).length > 0;
-  }
-
-  /** From now on, the missing files are the changed ones. The run has dealt with the others at its start. */
-  giveUpMissingFiles(): void {
-    for (const row of this.missing) this.outdated.push([row]);
-    this.changedNames = this.missingNames;
-    this.missing = [];
-  }
-
   /** Call it when every task has an outcome that this run has checked or stored, and all others are forgotten. */
   giveUpOldVersions(): void {
-    // No task of this run has named a missing file, so no outcome is left that does.
-    this.giveUpMissingFiles();
     // All tasks have run since a shared file has changed, but one may have started before that.
     for (const row of this.changedShared ?? []) {
       if (!this.recorder.hasReadShared(row)) this.outdated.push([row]);
@@ -208,10 +184,8 @@ export class Dependencies {
     }
     const path = this.recorder.pathOf(row);
     if (!name) return `the worker has ${kind === 'module' ? 'loaded' : 'read'} ${this.describeChanged(path)}`;
-    const isMissing = kind !== 'rewritten' && !statusOf(path);
-    if (isMissing) this.missing.push(row);
-    else this.outdated.push([row]);
-    for (const each of [name, ...tailsOf(path)]) (isMissing ? this.missingNames : this.changedNames).set(each, path);
+    this.outdated.push([row]);
+    for (const each of [name, ...tailsOf(path)]) this.changedNames.set(each, path);
     return undefined;
   }
 }

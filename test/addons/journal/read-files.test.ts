@@ -11,7 +11,6 @@ import {
   NOT_RECORDED,
   workerOf,
 } from '../../support/incremental-project.js';
-import { sql } from '../../support/journaled.js';
 import { temporaryFolder } from '../../support/programs.js';
 
 const PAGES = ['a.txt', 'b.txt'];
@@ -103,20 +102,13 @@ describe('a file that a task names', () => {
     expect([await run(), await run(), failed]).toEqual([['c old 1 1'], [], ['c.txt', 'a.txt', 'a.txt']]);
   });
 
-  it('keeps the results of files that a refused run has missed', async () => {
-    const names = Array.from({ length: 30 }, (_, at) => `${at}.txt`);
-    const files = Object.fromEntries(names.map((name) => [`pages/${name}`, name]));
-    const { build, write, at, path } = incrementalProject({ ...SITE, ...files });
-    const removeMost = () => names.slice(5).map((name) => rmSync(at(`pages/${name}`)));
-    await build(names);
-    removeMost();
-    await expect(build(names.slice(0, 5))).rejects.toThrow('forgotten nothing');
-    write({ ...files, 'pages/29.txt': 'edited' });
-    expect(await build(names)).toEqual(['edited old 1 1']);
-
-    removeMost();
-    await build(names.slice(0, 5), { journal: { allowShrink: true } });
-    expect(sql(path, "SELECT count(DISTINCT name) FROM files WHERE name != ''")).toEqual([[5]]);
+  it('runs its task again if a run has missed it, although it comes back unchanged', async () => {
+    const { build, write, at } = incrementalProject(SITE);
+    await build(PAGES);
+    rmSync(at('pages/a.txt'));
+    await expect(build([])).rejects.toThrow('the input is empty');
+    write(SITE);
+    expect(await build(PAGES)).toEqual(['a old 1 1']);
   });
 
   it('follows a file that is missing at the start of each run, and comes back unchanged once', async () => {
