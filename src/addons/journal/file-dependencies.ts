@@ -134,9 +134,11 @@ export class Dependencies {
     const used = Map.groupBy(this.table.usedBy(seq), (row) => row.name);
     return stringsOf(task).some((name) => {
       if (!name) return false;
-      const rows = used.get(name) ?? this.table.named(name, MAX_NAMESAKES + 1);
-      const isInDoubt = !used.has(name) && rows.length > MAX_NAMESAKES;
-      return isInDoubt || rows.some((row) => row.kind && this.hasChanged(row));
+      const own = used.get(name)?.filter((row) => row.kind);
+      if (own?.length) return own.some((row) => this.hasChanged(row));
+      const rows = this.table.named(name, MAX_NAMESAKES + 1);
+      // With that many, the task is in doubt, unless the name is that of a file which it has made.
+      return rows.length > MAX_NAMESAKES ? !own : rows.some((row) => this.hasChanged(row));
     });
   }
 

@@ -44,14 +44,17 @@ export function* countsAtStart(
   isIncremental: boolean,
   { resultCount = 0, rowCount, hasUncountedResults }: StoredCounts = {},
 ): Generator<undefined, StoredCounts> {
-  if (!isIncremental) return { resultCount, hasUncountedResults: true };
-  if (rowCount !== undefined || (resultCount > 0 && !hasUncountedResults)) return { resultCount, rowCount };
-  // A stored array does not show whether it was a batch, so here only tasks can be counted.
+  if (!isIncremental) return { resultCount, rowCount, hasUncountedResults: true };
+  if (!hasUncountedResults && (rowCount !== undefined || resultCount > 0)) return { resultCount, rowCount };
   let stored = 0;
   for (const { done } of journal.isNew ? [] : journal.counts()) {
     stored += done;
     yield;
   }
   const tasks = Math.max(resultCount, stored);
-  return { resultCount: tasks, rowCount: tasks === 0 ? 0 : undefined };
+  // A stored array does not show whether it was a batch, so if no run has counted rows, only tasks can be compared.
+  return {
+    resultCount: tasks,
+    rowCount: rowCount === undefined && tasks > 0 ? undefined : Math.max(rowCount ?? 0, tasks),
+  };
 }

@@ -408,6 +408,22 @@ describe('a file that the job touches itself', () => {
     expect([await night('mon'), await night('tue'), await night('wed')]).toEqual([['mon', 'same'], ['tue'], ['wed']]);
   });
 
+  it('counts as it is when a task comes that names it, and only writes a file of the same name', async () => {
+    const solver = `({ id, name }) => {
+      globalThis.template ??= read('templates/' + name);
+      fs.writeFileSync(at(id + '/' + name), template);
+      return template;
+    }`;
+    const { build, write } = incrementalProject({ 'worker.mjs': workerOf(solver), 'a/keep': '', 'b/keep': '' });
+    const night = (text: string) =>
+      build(function* () {
+        write({ 'templates/index.html': text });
+        for (const id of 'ab') yield { id, name: 'index.html' };
+      });
+    await night('mon');
+    expect(await night('tue')).toEqual(['tue', 'tue']);
+  });
+
   it('counts if its task reads it, and then appends to it', async () => {
     const solver = "(name) => [read(name), fs.appendFileSync(at(name), '!')][0]";
     const { build, write } = incrementalProject({ 'worker.mjs': workerOf(solver), a: 'a' });

@@ -116,12 +116,12 @@ describe.each<[string, (rows: unknown[]) => unknown]>([
 
   function batched() {
     const path = join(folder(), 'job.journal');
-    const journal = fileJournal(path, {
-      id: (task) => rowsIn(task)[0]?.id ?? '',
-      incremental: true,
-      replay: 'results',
-    });
-    function night(length: number, count: number, { failsFrom = Infinity, breaksOff = false } = {}) {
+    function night(
+      length: number,
+      count: number,
+      { failsFrom = Infinity, breaksOff = false, incremental = true } = {},
+    ) {
+      const journal = fileJournal(path, { id: (task) => rowsIn(task)[0]?.id ?? '', incremental, replay: 'results' });
       function* rows() {
         // With a date, a task is not stored as plain JSON.
         for (const id of range(length)) yield { id, day: new Date(0) };
@@ -161,6 +161,13 @@ describe.each<[string, (rows: unknown[]) => unknown]>([
     await expect(night(400, 10)).rejects.toThrow('40 tasks have a result, but 200 had one');
     expect(await night(2_000, 10)).toHaveLength(200);
     expect(await night(2_000, 1_000)).toHaveLength(2);
+  });
+
+  it('after a run without incremental', async () => {
+    const { night } = batched();
+    await night(1_000, 10, { incremental: false });
+    await expect(night(400, 4)).rejects.toThrow('400 rows have a result, but 1000 had one');
+    expect(await night(1_000, 500)).toHaveLength(2);
   });
 
   it('only once, if unfinished runs have formed other batches', async () => {
