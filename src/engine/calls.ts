@@ -13,7 +13,6 @@ import { copyIfFlat, isUnchanged } from '../dispatch/flat-records.js';
 import { retryAfter } from '../dispatch/retries.js';
 import { NO_KEY, type RetryDelay, type StreamHandlers } from '../dispatch/types.js';
 import { QueueFullError, RearguardError } from '../errors.js';
-import type { Ending } from '../operators/pausable-observable.js';
 import { type CheckedTaskOptions, keyRulesOf } from '../options/schema.js';
 import { EMPTY_SOURCE } from '../scheduler/source-lifecycle.js';
 import type { Engine } from '../streams/engine-interface.js';
@@ -21,6 +20,7 @@ import { ReuseWatch } from '../streams/reused-task-warning.js';
 import type { FailedAttempt, StreamId, Task, WorkerId } from '../task.js';
 import { abortedBy, onAbort } from '../utils/abort-signals.js';
 import { ArrayQueue } from '../utils/collections.js';
+import type { Ending } from '../utils/ending.js';
 
 /** The stream of calls without a solver name or a key. */
 const DEFAULT_STREAM: StreamId = 0;

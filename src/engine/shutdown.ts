@@ -34,12 +34,12 @@ import { encodeReason } from '../base/protocol/errors.js';
 import type { EarlyEnd } from '../base/protocol/frames.js';
 import { PoolClosedError, TeardownError, UnhandledRejectionError } from '../errors.js';
 import { countTasks, describeLongest } from '../monitoring/status.js';
-import type { Ending } from '../operators/pausable-observable.js';
 import { CANCEL_GRACE_MS } from '../options/rules.js';
 import type { Phase } from '../pool-listener.js';
 import type { EngineWithStreams } from '../streams/active-streams.js';
 import type { WorkerId } from '../task.js';
 import { describeThrown } from '../utils/describe.js';
+import type { Ending } from '../utils/ending.js';
 import { MAX_DELAY_MS } from '../utils/timers.js';
 import type { Calls } from './calls.js';
 

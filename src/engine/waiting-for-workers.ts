@@ -20,7 +20,7 @@ import {
 import { SERVER } from '#server';
 import type { ProcessOrigin } from '../base/platform/types.js';
 import { isWorkerFileNotFound, SpawnError } from '../errors.js';
-import type { Ending } from '../operators/pausable-observable.js';
+import type { Ending } from '../utils/ending.js';
 import type { Outage } from '../workers/circuit-breaker.js';
 import type { Loss } from '../workers/link.js';
 import type { Shutdown, ShutdownEngine } from './shutdown.js';

@@ -9,9 +9,9 @@ import { signals } from '#platform';
 import { reportUnheard } from '../backpressure/unheard-errors.js';
 import { wallBackgroundClock } from '../base/platform/clocks.js';
 import type { PoolEngine } from '../engine/topology.js';
-import type { Ending } from '../operators/pausable-observable.js';
 import { isAbortError } from '../utils/abort-signals.js';
 import { describeThrown } from '../utils/describe.js';
+import type { Ending } from '../utils/ending.js';
 import { setImmediate } from '../utils/timers.js';
 import { beforeExit$ } from './before-exit.js';
 

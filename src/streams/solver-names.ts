@@ -2,9 +2,9 @@
 
 import { closestName } from '#platform';
 import { OptionError } from '../errors.js';
-import type { Ending } from '../operators/pausable-observable.js';
 import { invalidOption } from '../options/rules.js';
 import { describeValue } from '../utils/describe.js';
+import type { Ending } from '../utils/ending.js';
 
 export class SolverNames {
   /** Unknown until the first worker is ready. */
