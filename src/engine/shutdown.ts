@@ -104,20 +104,18 @@ export class Shutdown {
   close(request?: EarlyEnd): void {
     const { streams, dispatcher, workers } = this.engine;
     // The first request is kept, unless a later one cancels tasks.
-    if (request?.cancelsWaiting || !this.state.closeRequest) this.update({ closeRequest: request });
+    if (request?.cancels || !this.state.closeRequest) this.update({ closeRequest: request });
     this.endInput('closing');
     // `endInput` tells the streams only if the pool was still open. But they have to report every task that a request
     // cancels, and after a signal, that includes the tasks that fail.
-    if (request?.cancelsWaiting || request?.isSignal) {
-      for (const { input } of streams.all) {
-        // A stream that is already stopping reports those, and a further request would turn its quiet end into an error.
-        if (request.cancelsWaiting || !input.isStopping) input.drain(request);
-      }
+    for (const { input } of streams.all) {
+      // A stream that is already stopping reports those, and a further request would turn its quiet end into an error.
+      if (request?.cancels || (request?.by === 'signal' && !input.isStopping)) input.drain(request);
     }
-    if (request?.cancelsWaiting) dispatcher.cancelUnstarted(request.cause);
+    if (request?.cancels) dispatcher.cancelUnstarted(request.cause);
     // When the default deadline of `drainOnSignals` has passed, the running tasks are cancelled too. The workers are
     // told to stop, and those that are still busy after `gracePeriod` are terminated.
-    if (SERVER && request?.cancelsRunning) {
+    if (SERVER && request?.cancels === 'all') {
       dispatcher.cancelRunning(request.cause);
       workers.stop();
       this.limitGracePeriod();

@@ -215,9 +215,9 @@ export class ThreadSource<T> implements Source {
       isLossy: false,
       queueLimit: undefined,
       hasUnreadInput: true,
-      stopInput: ({ early: { description, cancelsWaiting }, timeout }) => {
+      stopInput: ({ early: { description, cancels }, timeout }) => {
         // The thread gets only these plain fields, not the request's error or callback.
-        const early = { description, ...(cancelsWaiting && { cancelsWaiting }) };
+        const early = { by: 'later pool', description, cancels } as const;
         if (this.isOpen) this.link.send({ type: 'drain', request: { early, timeout } });
       },
       // The caller uses this to drain tasks that are still buffered when the pipe ends. Here the sink is notified.
