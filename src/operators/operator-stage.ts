@@ -4,13 +4,18 @@ import type { Observable, Subscriber } from 'rxjs';
 import { captureContext } from '#platform';
 import type { Ticketed } from '../backpressure/acknowledgement/tickets.js';
 import type { Outlet } from '../backpressure/outlet.js';
+import type { PipeControl } from '../backpressure/types.js';
+import type { StopRequest } from '../base/protocol/frames.js';
 import type { InContext } from '../results/sink.js';
 import { fromObservable } from '../scheduler/from-observable.js';
 import { EMPTY_SOURCE } from '../scheduler/source-lifecycle.js';
 import type { Source, SourceSink, Stage } from '../scheduler/types.js';
 
-/** One subscription to an operator that requests values from its source, and emits through an outlet. */
-export abstract class OperatorStage<T, R> implements SourceSink<T | Ticketed>, Stage {
+/**
+ * One subscription to an operator that requests values from its source, and emits through an outlet. It is a `Stage` to
+ * its source, and a `PipeControl` to downstream stages.
+ */
+export abstract class OperatorStage<T, R> implements SourceSink<T | Ticketed>, Stage, PipeControl {
   abstract readonly outlet: Outlet;
   readonly holds = true;
   source: Source = EMPTY_SOURCE;
@@ -54,6 +59,15 @@ export abstract class OperatorStage<T, R> implements SourceSink<T | Ticketed>, S
   abort(reason: unknown): void {
     this.outlet.abort(reason);
     this.cancel(reason);
+  }
+
+  get hasUnreadInput(): boolean {
+    return this.source.upstream?.hasUnreadInput ?? false;
+  }
+
+  /** Passes a graceful shutdown upstream. The completion that follows lets the stage `finish`. */
+  stopInput(request: StopRequest): void {
+    this.source.upstream?.stopInput(request);
   }
 
   abstract next(values: (T | Ticketed)[]): void;
