@@ -280,9 +280,8 @@ class CallStream implements StreamHandlers {
     this.reuse?.queued(task);
   }
 
-  deliver(_worker: WorkerId, tasks: readonly Task[], values: readonly unknown[]): number {
+  deliver(_worker: WorkerId, tasks: readonly Task[], values: readonly unknown[]): void {
     for (let at = 0; at < tasks.length; at++) this.settle(tasks[at] as Task, 'resolve', values[at]);
-    return values.length;
   }
 
   fail(task: Task, last: FailedAttempt): void {
@@ -334,7 +333,7 @@ class CallStream implements StreamHandlers {
   }
 
   // A call has exactly one result, and its stream has no consumer to notify.
-  parts = (): number => 0;
+  parts(): void {}
   ended(): void {}
   over(): void {}
   fatal(): void {}

@@ -3,7 +3,7 @@
 import type { ResultSink, SinkEvents } from './sink.js';
 
 /** Passes on to `inner` what no wrapper has to change. */
-export abstract class WrappingSink implements Pick<ResultSink, 'timed' | 'drop' | 'stopWaiting'> {
+export abstract class WrappingSink implements Pick<ResultSink, 'timed' | 'finish' | 'drop' | 'stopWaiting'> {
   readonly timed: boolean;
   protected readonly inner: ResultSink;
   protected readonly events: SinkEvents;
@@ -12,6 +12,10 @@ export abstract class WrappingSink implements Pick<ResultSink, 'timed' | 'drop' 
     this.timed = inner.timed;
     this.inner = inner;
     this.events = events;
+  }
+
+  finish(done: () => void): void {
+    this.inner.finish(done);
   }
 
   drop(values: readonly unknown[], reason: unknown): void {
