@@ -11,7 +11,7 @@ import { DEVELOPMENT } from '#development';
 import { captureContext } from '#platform';
 import { copyIfFlat, isUnchanged } from '../dispatch/flat-records.js';
 import { retryAfter } from '../dispatch/retries.js';
-import { NO_KEY, type RetryDelay, type StreamHandlers } from '../dispatch/types.js';
+import type { Call as DispatchedCall, RetryDelay, StreamHandlers } from '../dispatch/types.js';
 import { QueueFullError, RearguardError } from '../errors.js';
 import type { Ending } from '../operators/pausable-observable.js';
 import { type CheckedTaskOptions, keyRulesOf } from '../options/schema.js';
@@ -74,7 +74,9 @@ export class Calls {
       // has either option, or inherits `retry` from `taskDefaults`.
       const callbackOption = options.retry ?? engine.options.taskDefaults?.retry ?? options.onProgress;
       const inContext = callbackOption && captureContext();
-      const call: Call = { resolve, reject, callSite, signal, options, inContext };
+      // Each of these can cancel the call. `onProgress` does so by throwing.
+      const isCancellable = (subscription ?? signal ?? options.onProgress ?? options.queueTimeout) !== undefined;
+      const call: Call = { resolve, reject, callSite, options, inContext, isCancellable, task: undefined };
       const streams = key === undefined ? this.plain : this.keyed;
       let stream = streams.get(solver);
       const rejection =
@@ -174,16 +176,17 @@ export class Calls {
 }
 
 /** The promise of a call, its options, and where it was made. */
-interface Call {
+interface Call extends DispatchedCall {
   resolve(value: unknown): void;
   reject(error: unknown): void;
   /** Undefined if no stack was recorded. */
   readonly callSite: Error | undefined;
-  readonly signal: AbortSignal | undefined;
-  readonly options: CheckedTaskOptions;
   /** The caller's async context. It is captured only if an option has a callback. */
   readonly inContext: (<R>(work: () => R) => R) | undefined;
 }
+
+/** Returns the call of a task, unless that call has settled. */
+const callOf = ({ call }: Task): Call | undefined => call as Call | undefined;
 
 /** Passes calls to the dispatcher as one stream, and settles their promises with the outcomes. */
 class CallStream implements StreamHandlers {
@@ -193,20 +196,12 @@ class CallStream implements StreamHandlers {
   readonly timed = false;
   readonly payload = undefined;
   readonly attributes = undefined;
-  /**
-   * The index of the next call. The dispatcher numbers the tasks of this stream with a counter of its own, and an
-   * outcome finds its call by `task.index`. So each index that is taken here needs one `dispatcher.call`, in the same
-   * order.
-   */
-  private nextIndex = 0;
-  /** The calls that have no outcome yet, by their index. */
-  private readonly calls = new Map<number, Call>();
   /** Calls that share a signal are cancelled together. Otherwise, cancelling one could start the next. */
-  private readonly bySignal = new Map<AbortSignal, { readonly indices: Set<number>; removeListener(): void }>();
+  private readonly bySignal = new Map<AbortSignal, { readonly calls: Set<Call>; removeListener(): void }>();
   /** In development, warns of a task that is modified while it is queued. */
   private readonly reuse: ReuseWatch | undefined;
   /** When the `queueTimeout` of each call that has one expires. */
-  private readonly deadlines = new Map<number, number>();
+  private readonly deadlines = new Map<Call, number>();
   private deadlineChecks: Subscription | undefined;
   private readonly engine: Engine;
   private readonly owner: Calls;
@@ -236,8 +231,7 @@ class CallStream implements StreamHandlers {
         maxResultBytes: Infinity,
         allowsStreaming: false,
         maxCrashes: options.taskDefaults?.maxCrashes,
-        // Each call brings its own timeout.
-        timeout: undefined,
+        timeout: options.taskDefaults?.timeout,
       },
       this,
     );
@@ -246,31 +240,15 @@ class CallStream implements StreamHandlers {
   /** Registers a call and the ways to cancel it, and then passes its task to the dispatcher. */
   add(value: unknown, call: Call, subscription: Subscription | undefined): void {
     const { dispatcher, listeners } = this.engine;
-    const { signal, key = NO_KEY, priority = 0, timeout, transferList, maxCrashes, onProgress } = call.options;
-    const index = this.nextIndex++;
-    this.calls.set(index, call);
+    const { signal, queueTimeout } = call.options;
     this.owner.pending++;
-    if (signal) this.cancelOnAbort(signal, index);
-    const { queueTimeout } = call.options;
-    if (queueTimeout) this.limitWait(index, queueTimeout);
-    for (const listener of listeners.all) listener.called?.(this.id, index);
-    dispatcher.call(this.id, value, {
-      // The attributes only place the task in the queue, so a call without a key or a priority needs none. Their other
-      // fields stay empty, because a call passes those settings below, as values that cannot throw.
-      attributes:
-        key !== NO_KEY || priority !== 0
-          ? { key, priority, timeout: undefined, transferList: undefined, failure: undefined }
-          : undefined,
-      timeout: timeout ?? this.engine.options.taskDefaults?.timeout,
-      transferList,
-      maxCrashes,
-      signal,
-      // Each of these can cancel the call by its index. `onProgress` does so by throwing.
-      cancellable: (subscription ?? signal ?? onProgress ?? queueTimeout) !== undefined,
-    });
+    if (signal) this.cancelOnAbort(signal, call);
+    if (queueTimeout) this.limitWait(call, queueTimeout);
+    for (const listener of listeners.all) listener.called?.(call);
+    dispatcher.call(this.id, value, call);
     subscription?.add(() => {
       // A subscription also ends after the outcome, when there is nothing left to cancel.
-      if (this.calls.has(index)) this.abort([index], new DOMException('the subscriber unsubscribed', 'AbortError'));
+      if (!call.task?.status) this.abort([call], new DOMException('the subscriber unsubscribed', 'AbortError'));
     });
   }
 
@@ -299,7 +277,7 @@ class CallStream implements StreamHandlers {
 
   /** Returns the delay before a failed task is retried, or undefined if it is not. */
   retryAfter(task: Task, thrown: unknown): RetryDelay | undefined {
-    const call = this.calls.get(task.index);
+    const call = callOf(task);
     try {
       const isOwnRecord = task.copy && isUnchanged(task.value, task.copy);
       // The callbacks of `retry` run in the caller's async context. Every call to which `retry` applies has
@@ -320,15 +298,15 @@ class CallStream implements StreamHandlers {
   /**
    * Passes a progress value to `onProgress`, if the call is pending and has one. If that throws, the call is cancelled.
    */
-  progress({ index }: Task, value: unknown): void {
-    const call = this.calls.get(index);
+  progress(task: Task, value: unknown): void {
+    const call = callOf(task);
     try {
       // A call with `onProgress` always has `inContext`. A value that nobody receives may contain media, such as a
       // video frame, which `discard` closes.
       if (call?.options.onProgress) call.inContext?.(() => call.options.onProgress?.(value));
       else discard(value);
     } catch (error) {
-      this.abort([index], error);
+      this.abort([call as Call], error);
     }
   }
 
@@ -342,16 +320,16 @@ class CallStream implements StreamHandlers {
    * Applies `queueTimeout`: cancels the call if it is found in the queue after `ms`, and has had no attempt. One check
    * at the deadline is not enough, because a task that waits in a worker may return to the queue later.
    */
-  private limitWait(index: number, ms: number): void {
+  private limitWait(call: Call, ms: number): void {
     const { clock, dispatcher } = this.engine;
-    this.deadlines.set(index, clock.now() + ms);
+    this.deadlines.set(call, clock.now() + ms);
     // One timer checks all deadlines, so it is already running if there is another. `take` stops the timer when it
     // removes the last deadline.
     if (this.deadlines.size > 1) return;
     this.deadlineChecks = interval(QUEUE_CHECK_MS, clock).subscribe(() => {
       const now = clock.now();
       // A long queue is checked often, so this allocates nothing for a call that still has time.
-      const overdue: number[] = [];
+      const overdue: Call[] = [];
       this.deadlines.forEach((deadline, each) => {
         if (deadline <= now) overdue.push(each);
       });
@@ -362,22 +340,22 @@ class CallStream implements StreamHandlers {
   }
 
   /** Adds a call to the group of its signal. The first call of a group adds the listener that cancels them all. */
-  private cancelOnAbort(signal: AbortSignal, index: number): void {
+  private cancelOnAbort(signal: AbortSignal, call: Call): void {
     const group = this.bySignal.get(signal);
     if (group) {
-      group.indices.add(index);
+      group.calls.add(call);
       return;
     }
-    const indices = new Set([index]);
+    const calls = new Set([call]);
     this.bySignal.set(signal, {
-      indices,
-      removeListener: onAbort(signal, (reason) => this.abort([...indices], reason)),
+      calls,
+      removeListener: onAbort(signal, (reason) => this.abort([...calls], reason)),
     });
   }
 
-  private abort(indices: readonly number[], reason: unknown): void {
+  private abort(calls: readonly Call[], reason: unknown): void {
     this.reuse?.forget();
-    this.engine.dispatcher.cancelCalls(this.id, indices, reason);
+    this.engine.dispatcher.cancelCalls(this.id, calls, reason);
   }
 
   /** Resolves or rejects the call of a task, unless that call has already settled. */
@@ -392,20 +370,21 @@ class CallStream implements StreamHandlers {
     else slicer.schedule(() => callers[how](call, outcome));
   }
 
-  /** Removes and returns the call of a task. Returns undefined if it has already settled. */
-  private take({ index }: Task): Call | undefined {
-    const call = this.calls.get(index);
+  /** Separates a task from its call, and returns the call. Returns undefined if it has already settled. */
+  private take(task: Task): Call | undefined {
+    const call = callOf(task);
     if (!call) return undefined;
-    this.calls.delete(index);
+    task.call = undefined;
     // Calls share the timer for `queueTimeout` and the listener of a signal. The last call to use each removes it.
-    const hadDeadline = this.deadlines.delete(index);
+    const hadDeadline = this.deadlines.delete(call);
     if (hadDeadline && this.deadlines.size === 0) this.deadlineChecks?.unsubscribe();
     this.owner.pending--;
-    const group = call.signal && this.bySignal.get(call.signal);
-    const wasInGroup = group?.indices.delete(index);
-    if (wasInGroup && group?.indices.size === 0) {
+    const { signal } = call.options;
+    const group = signal && this.bySignal.get(signal);
+    const wasInGroup = group?.calls.delete(call);
+    if (wasInGroup && group?.calls.size === 0) {
       group.removeListener();
-      this.bySignal.delete(call.signal as AbortSignal);
+      this.bySignal.delete(signal as AbortSignal);
     }
     return call;
   }
@@ -466,7 +445,11 @@ class CallerNotifier {
    * https://v8.dev/docs/stack-trace-api#async-stack-traces.
    */
   reject(call: Call, error: unknown): void {
-    const { callSite, signal, reject } = call;
+    const {
+      callSite,
+      options: { signal },
+      reject,
+    } = call;
     if (callSite) attachCallerStack(error, callSite, signal);
     const needsStack = DEVELOPMENT && needsCaller(error, signal) && !callSite;
     // With no stack to capture, the call is rejected at once. But if earlier calls still wait for their microtask, it

@@ -1,7 +1,7 @@
 // Collections and counting for the hot paths, where `Array.shift`, sorting and linear searches would cost too much.
 
 /** The array of a queue is not compacted while it has fewer unused entries than this. */
-export const COMPACT_THRESHOLD = 1024;
+const COMPACT_THRESHOLD = 1024;
 
 /** A FIFO queue whose operations take amortized constant time. */
 export class ArrayQueue<V> {
