@@ -1,9 +1,8 @@
 // `pool.run()`: single tasks with a promise each, whose errors show the caller's stack. This is a hot path, so a call
 // involves no Observable.
 //
-// `Calls` admits or rejects a call. A `CallStream` passes it to the dispatcher, and receives its outcome. The
-// `CallerNotifier` then settles its promise. A _call site_ is an `Error` that was created during the call, only to
-// record the caller's stack.
+// `Calls` admits or rejects a call. A `CallStream` passes it to the dispatcher, and settles its promise with the
+// outcome. A _call site_ is an `Error` that was created during the call, only to record the caller's stack.
 
 import { interval, type Subscription, startWith, takeWhile, tap } from 'rxjs';
 import { discard } from '#codec';
@@ -36,7 +35,6 @@ const QUEUE_CHECK_MS = 25;
 export class Calls {
   /** Number of calls that have not settled. */
   pending = 0;
-  readonly callers: CallerNotifier = new CallerNotifier();
   private readonly plain = new Map<string | undefined, CallStream>();
   private readonly keyed = new Map<string | undefined, CallStream>();
   private readonly capacityWaiters = new ArrayQueue<() => void>();
@@ -86,7 +84,7 @@ export class Calls {
         // `checkSolvers` checks the name later.
         (stream ? undefined : engine.solvers.check(solver)) ??
         this.checkCapacity();
-      if (rejection) return this.callers.reject(call, rejection.error);
+      if (rejection) return rejectCall(call, rejection.error);
 
       if (!stream) {
         stream = new CallStream(engine, this, solver, key !== undefined);
@@ -259,17 +257,17 @@ class CallStream implements StreamHandlers {
   }
 
   deliver(_worker: WorkerId, tasks: readonly Task[], values: readonly unknown[]): void {
-    for (let at = 0; at < tasks.length; at++) this.settle(tasks[at] as Task, 'resolve', values[at]);
+    for (let at = 0; at < tasks.length; at++) this.settle(tasks[at] as Task, resolveCall, values[at]);
   }
 
   fail(task: Task, last: FailedAttempt): void {
-    this.settle(task, 'reject', last.error);
+    this.settle(task, rejectCall, last.error);
   }
 
   /** Rejects the calls of cancelled tasks, one chunk per turn of the event loop, beginning at position `from`. */
   cancel(tasks: readonly Task[], reason: unknown, from = 0): void {
     const end = from + REJECTIONS_PER_TURN;
-    for (const task of tasks.slice(from, end)) this.settle(task, 'reject', reason);
+    for (const task of tasks.slice(from, end)) this.settle(task, rejectCall, reason);
     // Later chunks run outside the dispatcher's round, so the last of them has to report the change itself.
     if (end < tasks.length) this.engine.clock.schedule(() => this.cancel(tasks, reason, end));
     else if (from > 0) this.engine.changed();
@@ -290,7 +288,7 @@ class CallStream implements StreamHandlers {
       return delay;
     } catch (error) {
       // `shouldRetry` or `delay` has returned an invalid value. That error replaces the task's own.
-      this.settle(task, 'reject', error);
+      this.settle(task, rejectCall, error);
       return undefined;
     }
   }
@@ -359,15 +357,14 @@ class CallStream implements StreamHandlers {
   }
 
   /** Resolves or rejects the call of a task, unless that call has already settled. */
-  private settle(task: Task, how: 'resolve' | 'reject', outcome: unknown): void {
+  private settle(task: Task, how: (call: Call, outcome: unknown) => void, outcome: unknown): void {
     const { slicer } = this.engine;
-    const { callers } = this.owner;
     const call = this.take(task);
     if (!call) return;
     // The handlers of many promises could block the event loop, so calls are settled in time slices. Skip the slicer if
     // there is none, as with inline workers, or if no other call is pending and nothing waits for a slice.
-    if (!slicer || (this.owner.pending === 0 && slicer.isIdle)) callers[how](call, outcome);
-    else slicer.schedule(() => callers[how](call, outcome));
+    if (!slicer || (this.owner.pending === 0 && slicer.isIdle)) how(call, outcome);
+    else slicer.schedule(() => how(call, outcome));
   }
 
   /** Separates a task from its call, and returns the call. Returns undefined if it has already settled. */
@@ -429,57 +426,9 @@ export function attachCallerStack(error: unknown, callSite: Error, signal: Abort
   return error;
 }
 
-/** Settles the promises of a pool's calls in the order of their outcomes, with errors that name the caller. */
-class CallerNotifier {
-  /** Number of promises that will be settled in a microtask. Later ones must not overtake them. */
-  private deferred = 0;
-
-  resolve(call: Call, result: unknown): void {
-    if (this.deferred > 0) this.defer(call, () => call.resolve(result));
-    else call.resolve(result);
-  }
-
-  /**
-   * Rejects a call, and gives an error of the pool the caller's stack. If the call has recorded no `callSite`, the
-   * stack is captured and the call rejected one microtask later, when V8 can find the functions that await it: see
-   * https://v8.dev/docs/stack-trace-api#async-stack-traces.
-   */
-  reject(call: Call, error: unknown): void {
-    const {
-      callSite,
-      options: { signal },
-      reject,
-    } = call;
-    if (callSite) attachCallerStack(error, callSite, signal);
-    const needsStack = DEVELOPMENT && needsCaller(error, signal) && !callSite;
-    // With no stack to capture, the call is rejected at once. But if earlier calls still wait for their microtask, it
-    // is deferred too, so that it does not overtake them.
-    if (!needsStack && this.deferred === 0) {
-      reject(error);
-      return;
-    }
-    // Other calls may get the same error before the microtask. Marking it now keeps them from replacing its stack.
-    if (needsStack) errorsWithCaller.add(error);
-    this.defer(call, () => {
-      // Capturing the stack throws if the error is frozen.
-      try {
-        if (needsStack) (Error as { captureStackTrace?(error: Error): void }).captureStackTrace?.(error);
-      } finally {
-        reject(error);
-      }
-    });
-  }
-
-  /** Runs `settle` in a microtask, from which V8's async stack trace leads to the functions that await the call. */
-  private defer({ resolve, reject }: Call, settle: () => void): void {
-    this.deferred++;
-    Promise.resolve()
-      .then(() => {
-        this.deferred--;
-        settle();
-      })
-      // `settle` has already settled the call. This step only links the two promises, so that V8 can follow `resolve`
-      // to the functions that await the call.
-      .then(resolve, reject);
-  }
+/** Rejects a call. If it has recorded its stack, an error of the pool gets that. */
+function rejectCall({ reject, callSite, options }: Call, error: unknown): void {
+  reject(callSite ? attachCallerStack(error, callSite, options.signal) : error);
 }
+
+const resolveCall = (call: Call, result: unknown): void => call.resolve(result);

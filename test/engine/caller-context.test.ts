@@ -411,21 +411,32 @@ describe('the stack of the caller', () => {
     ['OptionError', 'run', () => open().run('', { retry: { count: -2 } })],
   ];
 
+  it.each(CALLS)('is in the error of the 100th call in a second: %s of %s', async (name, _method, call) => {
+    // `full` makes a call of its own first.
+    afterCalls(name === 'QueueFullError' ? 98 : 99);
+    async function checkout(): Promise<void> {
+      await call();
+    }
+    const error = await errorOf(checkout());
+    expect(error.name).toBe(name);
+    expect(error.stack).toContain(`: ${error.message}\n`);
+    expect(error.stack).toMatch(/at (async )?checkout /);
+  });
+
+  it.each(CALLS)(
+    'is not needed for the name and the message in a later error: %s of %s',
+    async (name, _method, call) => {
+      afterCalls(1_000);
+      const error = await errorOf(call());
+      expect(error.name).toBe(name);
+      expect(error.stack).toContain(`: ${error.message}\n`);
+    },
+  );
+
   describe.each([
     ['a call', 0],
     ['one of thousands of calls in a second', 1_000],
   ])('the error of %s', (_, count) => {
-    it.each(CALLS)('has the awaiting caller in its stack: %s of %s', async (name, _method, call) => {
-      afterCalls(count);
-      async function checkout(): Promise<void> {
-        await call();
-      }
-      const error = await errorOf(checkout());
-      expect(error.name).toBe(name);
-      expect(error.stack).toContain(`: ${error.message}\n`);
-      expect(error.stack).toMatch(/at (async )?checkout /);
-    });
-
     it('preserves the stack of a reason that the application supplied', async () => {
       afterCalls(count);
       const pool = open();
@@ -469,8 +480,8 @@ describe('the stack of the caller', () => {
     expect(second.stack?.split('\n')[2]).toContain('at refund ');
   });
 
-  it('names the first of thousands of callers in an error that their calls share', async () => {
-    afterCalls(1_000);
+  it('names the first caller in an error that several calls share', async () => {
+    afterCalls(0);
     const pool = open();
     pool.pause();
     async function checkout(): Promise<void> {
