@@ -1,6 +1,6 @@
 // The workers that the dispatcher can use, and how many tasks they may run.
 
-import type { WorkerId } from '../task.js';
+import type { Task, WorkerId } from '../task.js';
 import type { WorkerLeases } from './worker-leases.js';
 
 /** Holds each worker from when it is ready until its exit. */
@@ -39,6 +39,12 @@ export class WorkerSet {
 
   get(id: WorkerId): WorkerLeases | undefined {
     return this.all.find((worker) => worker.id === id);
+  }
+
+  /** Returns the worker in which a task is in flight. `task.worker` alone may name one that the task has left. */
+  holderOf(task: Task): WorkerLeases | undefined {
+    const worker = this.get(task.worker);
+    return worker?.find(task.lease) === task ? worker : undefined;
   }
 
   add(worker: WorkerLeases): void {
