@@ -33,8 +33,14 @@ export class ArrayQueue<V> {
 
   /** Takes up to `count` values, those that have waited longest first. */
   takeUpTo(count: number): V[] {
-    const taken = new Array<V>(Math.min(count, this.size));
-    for (let at = 0; at < taken.length; at++) taken[at] = this.take();
+    const { values, tail } = this;
+    const taken: V[] = [];
+    let at = this.head;
+    for (; at < tail && taken.length < count; at++) {
+      taken.push(values[at] as V);
+      values[at] = undefined;
+    }
+    this.moveTo(at);
     return taken;
   }
 
