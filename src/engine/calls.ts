@@ -1,9 +1,8 @@
 // `pool.run()`: single tasks with a promise each, whose errors show the caller's stack. This is a hot path, so a call
 // involves no Observable.
 //
-// `Calls` admits or rejects a call. A `CallStream` passes it to the dispatcher, and receives its outcome. The
-// `CallerNotifier` then settles its promise. A _call site_ is an `Error` that was created during the call, only to
-// record the caller's stack.
+// `Calls` admits or rejects a call. A `CallStream` passes it to the dispatcher, and settles its promise with the
+// outcome. A _call site_ is an `Error` that was created during the call, only to record the caller's stack.
 
 import { interval, type Subscription, startWith, takeWhile, tap } from 'rxjs';
 import { discard } from '#codec';
@@ -11,7 +10,7 @@ import { DEVELOPMENT } from '#development';
 import { captureContext } from '#platform';
 import { copyIfFlat, isUnchanged } from '../dispatch/flat-records.js';
 import { retryAfter } from '../dispatch/retries.js';
-import { NO_KEY, type RetryDelay, type StreamHandlers } from '../dispatch/types.js';
+import type { Call as DispatchedCall, RetryDelay, StreamHandlers } from '../dispatch/types.js';
 import { QueueFullError, RearguardError } from '../errors.js';
 import { type CheckedTaskOptions, keyRulesOf } from '../options/schema.js';
 import { EMPTY_SOURCE } from '../scheduler/source-lifecycle.js';
@@ -36,7 +35,6 @@ const QUEUE_CHECK_MS = 25;
 export class Calls {
   /** Number of calls that have not settled. */
   pending = 0;
-  readonly callers: CallerNotifier = new CallerNotifier();
   private readonly plain = new Map<string | undefined, CallStream>();
   private readonly keyed = new Map<string | undefined, CallStream>();
   private readonly capacityWaiters = new ArrayQueue<() => void>();
@@ -74,7 +72,9 @@ export class Calls {
       // has either option, or inherits `retry` from `taskDefaults`.
       const callbackOption = options.retry ?? engine.options.taskDefaults?.retry ?? options.onProgress;
       const inContext = callbackOption && captureContext();
-      const call: Call = { resolve, reject, callSite, signal, options, inContext };
+      // Each of these can cancel the call. `onProgress` does so by throwing.
+      const isCancellable = (subscription ?? signal ?? options.onProgress ?? options.queueTimeout) !== undefined;
+      const call: Call = { resolve, reject, callSite, options, inContext, isCancellable, task: undefined };
       const streams = key === undefined ? this.plain : this.keyed;
       let stream = streams.get(solver);
       const rejection =
@@ -84,7 +84,7 @@ export class Calls {
         // `checkSolvers` checks the name later.
         (stream ? undefined : engine.solvers.check(solver)) ??
         this.checkCapacity();
-      if (rejection) return this.callers.reject(call, rejection.error);
+      if (rejection) return rejectCall(call, rejection.error);
 
       if (!stream) {
         stream = new CallStream(engine, this, solver, key !== undefined);
@@ -174,16 +174,17 @@ export class Calls {
 }
 
 /** The promise of a call, its options, and where it was made. */
-interface Call {
+interface Call extends DispatchedCall {
   resolve(value: unknown): void;
   reject(error: unknown): void;
   /** Undefined if no stack was recorded. */
   readonly callSite: Error | undefined;
-  readonly signal: AbortSignal | undefined;
-  readonly options: CheckedTaskOptions;
   /** The caller's async context. It is captured only if an option has a callback. */
   readonly inContext: (<R>(work: () => R) => R) | undefined;
 }
+
+/** Returns the call of a task, unless that call has settled. */
+const callOf = ({ call }: Task): Call | undefined => call as Call | undefined;
 
 /** Passes calls to the dispatcher as one stream, and settles their promises with the outcomes. */
 class CallStream implements StreamHandlers {
@@ -193,20 +194,12 @@ class CallStream implements StreamHandlers {
   readonly timed = false;
   readonly payload = undefined;
   readonly attributes = undefined;
-  /**
-   * The index of the next call. The dispatcher numbers the tasks of this stream with a counter of its own, and an
-   * outcome finds its call by `task.index`. So each index that is taken here needs one `dispatcher.call`, in the same
-   * order.
-   */
-  private nextIndex = 0;
-  /** The calls that have no outcome yet, by their index. */
-  private readonly calls = new Map<number, Call>();
   /** Calls that share a signal are cancelled together. Otherwise, cancelling one could start the next. */
-  private readonly bySignal = new Map<AbortSignal, { readonly indices: Set<number>; removeListener(): void }>();
+  private readonly bySignal = new Map<AbortSignal, { readonly calls: Set<Call>; removeListener(): void }>();
   /** In development, warns of a task that is modified while it is queued. */
   private readonly reuse: ReuseWatch | undefined;
   /** When the `queueTimeout` of each call that has one expires. */
-  private readonly deadlines = new Map<number, number>();
+  private readonly deadlines = new Map<Call, number>();
   private deadlineChecks: Subscription | undefined;
   private readonly engine: Engine;
   private readonly owner: Calls;
@@ -236,8 +229,7 @@ class CallStream implements StreamHandlers {
         maxResultBytes: Infinity,
         allowsStreaming: false,
         maxCrashes: options.taskDefaults?.maxCrashes,
-        // Each call brings its own timeout.
-        timeout: undefined,
+        timeout: options.taskDefaults?.timeout,
       },
       this,
     );
@@ -246,31 +238,15 @@ class CallStream implements StreamHandlers {
   /** Registers a call and the ways to cancel it, and then passes its task to the dispatcher. */
   add(value: unknown, call: Call, subscription: Subscription | undefined): void {
     const { dispatcher, listeners } = this.engine;
-    const { signal, key = NO_KEY, priority = 0, timeout, transferList, maxCrashes, onProgress } = call.options;
-    const index = this.nextIndex++;
-    this.calls.set(index, call);
+    const { signal, queueTimeout } = call.options;
     this.owner.pending++;
-    if (signal) this.cancelOnAbort(signal, index);
-    const { queueTimeout } = call.options;
-    if (queueTimeout) this.limitWait(index, queueTimeout);
-    for (const listener of listeners.all) listener.called?.(this.id, index);
-    dispatcher.call(this.id, value, {
-      // The attributes only place the task in the queue, so a call without a key or a priority needs none. Their other
-      // fields stay empty, because a call passes those settings below, as values that cannot throw.
-      attributes:
-        key !== NO_KEY || priority !== 0
-          ? { key, priority, timeout: undefined, transferList: undefined, failure: undefined }
-          : undefined,
-      timeout: timeout ?? this.engine.options.taskDefaults?.timeout,
-      transferList,
-      maxCrashes,
-      signal,
-      // Each of these can cancel the call by its index. `onProgress` does so by throwing.
-      cancellable: (subscription ?? signal ?? onProgress ?? queueTimeout) !== undefined,
-    });
+    if (signal) this.cancelOnAbort(signal, call);
+    if (queueTimeout) this.limitWait(call, queueTimeout);
+    for (const listener of listeners.all) listener.called?.(call);
+    dispatcher.call(this.id, value, call);
     subscription?.add(() => {
       // A subscription also ends after the outcome, when there is nothing left to cancel.
-      if (this.calls.has(index)) this.abort([index], new DOMException('the subscriber unsubscribed', 'AbortError'));
+      if (!call.task?.status) this.abort([call], new DOMException('the subscriber unsubscribed', 'AbortError'));
     });
   }
 
@@ -280,19 +256,18 @@ class CallStream implements StreamHandlers {
     this.reuse?.queued(task);
   }
 
-  deliver(_worker: WorkerId, tasks: readonly Task[], values: readonly unknown[]): number {
-    for (let at = 0; at < tasks.length; at++) this.settle(tasks[at] as Task, 'resolve', values[at]);
-    return values.length;
+  deliver(_worker: WorkerId, tasks: readonly Task[], values: readonly unknown[]): void {
+    for (let at = 0; at < tasks.length; at++) this.settle(tasks[at] as Task, resolveCall, values[at]);
   }
 
   fail(task: Task, last: FailedAttempt): void {
-    this.settle(task, 'reject', last.error);
+    this.settle(task, rejectCall, last.error);
   }
 
   /** Rejects the calls of cancelled tasks, one chunk per turn of the event loop, beginning at position `from`. */
   cancel(tasks: readonly Task[], reason: unknown, from = 0): void {
     const end = from + REJECTIONS_PER_TURN;
-    for (const task of tasks.slice(from, end)) this.settle(task, 'reject', reason);
+    for (const task of tasks.slice(from, end)) this.settle(task, rejectCall, reason);
     // Later chunks run outside the dispatcher's round, so the last of them has to report the change itself.
     if (end < tasks.length) this.engine.clock.schedule(() => this.cancel(tasks, reason, end));
     else if (from > 0) this.engine.changed();
@@ -300,7 +275,7 @@ class CallStream implements StreamHandlers {
 
   /** Returns the delay before a failed task is retried, or undefined if it is not. */
   retryAfter(task: Task, thrown: unknown): RetryDelay | undefined {
-    const call = this.calls.get(task.index);
+    const call = callOf(task);
     try {
       const isOwnRecord = task.copy && isUnchanged(task.value, task.copy);
       // The callbacks of `retry` run in the caller's async context. Every call to which `retry` applies has
@@ -313,7 +288,7 @@ class CallStream implements StreamHandlers {
       return delay;
     } catch (error) {
       // `shouldRetry` or `delay` has returned an invalid value. That error replaces the task's own.
-      this.settle(task, 'reject', error);
+      this.settle(task, rejectCall, error);
       return undefined;
     }
   }
@@ -321,20 +296,20 @@ class CallStream implements StreamHandlers {
   /**
    * Passes a progress value to `onProgress`, if the call is pending and has one. If that throws, the call is cancelled.
    */
-  progress({ index }: Task, value: unknown): void {
-    const call = this.calls.get(index);
+  progress(task: Task, value: unknown): void {
+    const call = callOf(task);
     try {
       // A call with `onProgress` always has `inContext`. A value that nobody receives may contain media, such as a
       // video frame, which `discard` closes.
       if (call?.options.onProgress) call.inContext?.(() => call.options.onProgress?.(value));
       else discard(value);
     } catch (error) {
-      this.abort([index], error);
+      this.abort([call as Call], error);
     }
   }
 
   // A call has exactly one result, and its stream has no consumer to notify.
-  parts = (): number => 0;
+  parts(): void {}
   ended(): void {}
   over(): void {}
   fatal(): void {}
@@ -343,16 +318,16 @@ class CallStream implements StreamHandlers {
    * Applies `queueTimeout`: cancels the call if it is found in the queue after `ms`, and has had no attempt. One check
    * at the deadline is not enough, because a task that waits in a worker may return to the queue later.
    */
-  private limitWait(index: number, ms: number): void {
+  private limitWait(call: Call, ms: number): void {
     const { clock, dispatcher } = this.engine;
-    this.deadlines.set(index, clock.now() + ms);
+    this.deadlines.set(call, clock.now() + ms);
     // One timer checks all deadlines, so it is already running if there is another. `take` stops the timer when it
     // removes the last deadline.
     if (this.deadlines.size > 1) return;
     this.deadlineChecks = interval(QUEUE_CHECK_MS, clock).subscribe(() => {
       const now = clock.now();
       // A long queue is checked often, so this allocates nothing for a call that still has time.
-      const overdue: number[] = [];
+      const overdue: Call[] = [];
       this.deadlines.forEach((deadline, each) => {
         if (deadline <= now) overdue.push(each);
       });
@@ -363,50 +338,50 @@ class CallStream implements StreamHandlers {
   }
 
   /** Adds a call to the group of its signal. The first call of a group adds the listener that cancels them all. */
-  private cancelOnAbort(signal: AbortSignal, index: number): void {
+  private cancelOnAbort(signal: AbortSignal, call: Call): void {
     const group = this.bySignal.get(signal);
     if (group) {
-      group.indices.add(index);
+      group.calls.add(call);
       return;
     }
-    const indices = new Set([index]);
+    const calls = new Set([call]);
     this.bySignal.set(signal, {
-      indices,
-      removeListener: onAbort(signal, (reason) => this.abort([...indices], reason)),
+      calls,
+      removeListener: onAbort(signal, (reason) => this.abort([...calls], reason)),
     });
   }
 
-  private abort(indices: readonly number[], reason: unknown): void {
+  private abort(calls: readonly Call[], reason: unknown): void {
     this.reuse?.forget();
-    this.engine.dispatcher.cancelCalls(this.id, indices, reason);
+    this.engine.dispatcher.cancelCalls(this.id, calls, reason);
   }
 
   /** Resolves or rejects the call of a task, unless that call has already settled. */
-  private settle(task: Task, how: 'resolve' | 'reject', outcome: unknown): void {
+  private settle(task: Task, how: (call: Call, outcome: unknown) => void, outcome: unknown): void {
     const { slicer } = this.engine;
-    const { callers } = this.owner;
     const call = this.take(task);
     if (!call) return;
     // The handlers of many promises could block the event loop, so calls are settled in time slices. Skip the slicer if
     // there is none, as with inline workers, or if no other call is pending and nothing waits for a slice.
-    if (!slicer || (this.owner.pending === 0 && slicer.isIdle)) callers[how](call, outcome);
-    else slicer.schedule(() => callers[how](call, outcome));
+    if (!slicer || (this.owner.pending === 0 && slicer.isIdle)) how(call, outcome);
+    else slicer.schedule(() => how(call, outcome));
   }
 
-  /** Removes and returns the call of a task. Returns undefined if it has already settled. */
-  private take({ index }: Task): Call | undefined {
-    const call = this.calls.get(index);
+  /** Separates a task from its call, and returns the call. Returns undefined if it has already settled. */
+  private take(task: Task): Call | undefined {
+    const call = callOf(task);
     if (!call) return undefined;
-    this.calls.delete(index);
+    task.call = undefined;
     // Calls share the timer for `queueTimeout` and the listener of a signal. The last call to use each removes it.
-    const hadDeadline = this.deadlines.delete(index);
+    const hadDeadline = this.deadlines.delete(call);
     if (hadDeadline && this.deadlines.size === 0) this.deadlineChecks?.unsubscribe();
     this.owner.pending--;
-    const group = call.signal && this.bySignal.get(call.signal);
-    const wasInGroup = group?.indices.delete(index);
-    if (wasInGroup && group?.indices.size === 0) {
+    const { signal } = call.options;
+    const group = signal && this.bySignal.get(signal);
+    const wasInGroup = group?.calls.delete(call);
+    if (wasInGroup && group?.calls.size === 0) {
       group.removeListener();
-      this.bySignal.delete(call.signal as AbortSignal);
+      this.bySignal.delete(signal as AbortSignal);
     }
     return call;
   }
@@ -451,53 +426,9 @@ export function attachCallerStack(error: unknown, callSite: Error, signal: Abort
   return error;
 }
 
-/** Settles the promises of a pool's calls in the order of their outcomes, with errors that name the caller. */
-class CallerNotifier {
-  /** Number of promises that will be settled in a microtask. Later ones must not overtake them. */
-  private deferred = 0;
-
-  resolve(call: Call, result: unknown): void {
-    if (this.deferred > 0) this.defer(call, () => call.resolve(result));
-    else call.resolve(result);
-  }
-
-  /**
-   * Rejects a call, and gives an error of the pool the caller's stack. If the call has recorded no `callSite`, the
-   * stack is captured and the call rejected one microtask later, when V8 can find the functions that await it: see
-   * https://v8.dev/docs/stack-trace-api#async-stack-traces.
-   */
-  reject(call: Call, error: unknown): void {
-    const { callSite, signal, reject } = call;
-    if (callSite) attachCallerStack(error, callSite, signal);
-    const needsStack = DEVELOPMENT && needsCaller(error, signal) && !callSite;
-    // With no stack to capture, the call is rejected at once. But if earlier calls still wait for their microtask, it
-    // is deferred too, so that it does not overtake them.
-    if (!needsStack && this.deferred === 0) {
-      reject(error);
-      return;
-    }
-    // Other calls may get the same error before the microtask. Marking it now keeps them from replacing its stack.
-    if (needsStack) errorsWithCaller.add(error);
-    this.defer(call, () => {
-      // Capturing the stack throws if the error is frozen.
-      try {
-        if (needsStack) (Error as { captureStackTrace?(error: Error): void }).captureStackTrace?.(error);
-      } finally {
-        reject(error);
-      }
-    });
-  }
-
-  /** Runs `settle` in a microtask, from which V8's async stack trace leads to the functions that await the call. */
-  private defer({ resolve, reject }: Call, settle: () => void): void {
-    this.deferred++;
-    Promise.resolve()
-      .then(() => {
-        this.deferred--;
-        settle();
-      })
-      // `settle` has already settled the call. This step only links the two promises, so that V8 can follow `resolve`
-      // to the functions that await the call.
-      .then(resolve, reject);
-  }
+/** Rejects a call. If it has recorded its stack, an error of the pool gets that. */
+function rejectCall({ reject, callSite, options }: Call, error: unknown): void {
+  reject(callSite ? attachCallerStack(error, callSite, options.signal) : error);
 }
+
+const resolveCall = (call: Call, result: unknown): void => call.resolve(result);

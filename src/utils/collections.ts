@@ -1,7 +1,7 @@
 // Collections and counting for the hot paths, where `Array.shift`, sorting and linear searches would cost too much.
 
 /** The array of a queue is not compacted while it has fewer unused entries than this. */
-export const COMPACT_THRESHOLD = 1024;
+const COMPACT_THRESHOLD = 1024;
 
 /** A FIFO queue whose operations take amortized constant time. */
 export class ArrayQueue<V> {
@@ -33,8 +33,14 @@ export class ArrayQueue<V> {
 
   /** Takes up to `count` values, those that have waited longest first. */
   takeUpTo(count: number): V[] {
-    const taken = new Array<V>(Math.min(count, this.size));
-    for (let at = 0; at < taken.length; at++) taken[at] = this.take();
+    const { values, tail } = this;
+    const taken: V[] = [];
+    let at = this.head;
+    for (; at < tail && taken.length < count; at++) {
+      taken.push(values[at] as V);
+      values[at] = undefined;
+    }
+    this.moveTo(at);
     return taken;
   }
 
