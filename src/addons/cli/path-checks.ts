@@ -36,7 +36,7 @@ const OVERWRITE_REASONS: Partial<Record<FileUse['kind'], string>> = {
  * @throws UsageError
  */
 export function checkDistinct(args: RunArguments): void {
-  const { files, worker, workerDataFile, journal, output, dead, report } = args;
+  const { files, worker, 'worker-data': workerDataFile, journal, output, dead, report } = args;
   // List the files that are read, and then those that are written.
   const uses = files.map(
     (file): FileUse =>
