@@ -56,8 +56,8 @@ export function checkDistinct(args: RunArguments): void {
   if (partial) uses.push({ name: `the partial file of --output ${output}`, file: partial, kind: 'option' });
   const previous = previousLettersPath(args);
   if (previous) uses.push({ name: `the backup of --dead ${dead}`, file: previous, kind: 'option' });
-  // A journal has side files: two of SQLite, its lock, and the write-ahead logs of `AppendedFile`.
-  for (const ending of journal ? ['-wal', '-shm', '.lock', '.writing-results', '.writing-dead'] : []) {
+  // A journal has side files: two of SQLite, its lock, and the write-ahead log of `AppendedFile`.
+  for (const ending of journal ? ['-wal', '-shm', '.lock', '.writing-results'] : []) {
     uses.push({ name: `the journal's own ${ending} file`, file: `${journal?.file}${ending}`, kind: 'option' });
   }
   // Compare each use with `other`, the first use of the same file.

@@ -10,7 +10,6 @@ import {
   readlinkSync,
   readSync,
   rmSync,
-  truncateSync,
   writeSync,
 } from 'node:fs';
 import { tryOr } from '../../utils/try-or.js';
@@ -133,12 +132,6 @@ export class AppendedFile implements IncrementalFile {
 /** Node's error for a failed write, as on a full disk, does not name the file. */
 export const writeError = (name: string, cause: unknown): Error =>
   new Error(`cannot write ${name}: ${(cause as Error).message}`, { cause });
-
-/** Shortens a file that is open for appending. Windows refuses to do that through such a descriptor. */
-export function truncate(fd: number, path: string, size: number): void {
-  if (process.platform === 'win32') truncateSync(path, size);
-  else ftruncateSync(fd, size);
-}
 
 /** Returns the first of `path`, `path.2`, `path.3`… that is free. Even a dangling link takes its name. */
 export function unusedPath(path: string): string {

@@ -210,7 +210,7 @@ describe('a resumed run without --output', () => {
       first: orders({ a: 'same', b: 'lost', c: 'old' }),
       second: orders({ a: 'same', b: 2, c: 'new' }),
     });
-    expect(read('dead').match(/(?<="price":")\w+/g)).toEqual(['same', 'new']);
+    expect(read('dead').match(/(?<="price":")\w+/g)).toEqual(['new', 'same']);
   });
 });
 

@@ -374,6 +374,44 @@ it('a resumed run with --output lists each failure once, even while its input co
   expect(names).not.toContain('dead.previous');
 });
 
+describe.each(['>> out', '--output out'])('a resumed run with %s writes the file of --dead anew', (output) => {
+  const run = `${command} --resume --dead dead ${output}`;
+  const sortedTasksOf = (letters: string) => tasksOf(letters)?.sort();
+
+  it('with each invalid line and each of two equal failures once', async () => {
+    const script = `export DOWN_FROM=2; ${run} cut; cp dead old; ${run} cut; ${run} cut`;
+    const { read } = await shell(script, { ...job, cut: '1\n{\n2\n2\n' });
+    expect(sortedTasksOf(read('dead'))).toEqual(['2', '2', 'cut:2']);
+    expect(read('dead').split('\n').sort()).toEqual(read('old').split('\n').sort());
+  });
+
+  it.each([
+    ['a signal', `AT=5 AWAITED=j DO='kill -TERM $COMMAND' ${run} second --queue-capacity 1 --rate 10/s`],
+    ['a kill and another run', `AT=5 AWAITED=j DO='kill -KILL $COMMAND' ${run} second; ${run} second`],
+    ['an input of the wrong format', `${run} worker.mjs`],
+    ['a retry whose input lacks it', `${run} --retry-failed < /dev/null`],
+    ['an input that comes from that file', `jq .task dead | ${run}`],
+  ])('with an earlier failure after %s', async (_, script) => {
+    const { read } = await shell(`DOWN_FROM=3 ${run} first; ${script}`, job);
+    expect(tasksOf(read('dead'))).toEqual(['3']);
+  });
+
+  it('without a backup if its input is a pipe', async () => {
+    const { names, stderr } = await shell(`DOWN_FROM=3 ${run} first; cat first | ${run}`, job);
+    expect(names).not.toContain('dead.previous');
+    expect(stderr).not.toContain('REARGUARD_');
+  });
+
+  it.each([
+    ['its journal is that of another job', `${run} first --job other`],
+    ['its input is missing', `${run} missing`],
+    ['its journal is in use', `AT=5 AWAITED=j DO='! ${run} first' ${command} --resume second >> log`],
+  ])('unless it is refused because %s', async (_, script) => {
+    const { read } = await shell(`DOWN_FROM=3 ${run} first; echo old > dead; ${script}`, job);
+    expect(read('dead')).toBe('old\n');
+  });
+});
+
 describe('a pipe, or a file that is not opened for appending,', () => {
   it.each(['--resume > new', '--incremental > new', '--resume > new 2>&1', '--resume 1<> old', '--incremental | cat'])(
     'is refused once the journal has results: %s',

@@ -148,7 +148,7 @@ describeOnPosix('under the umask 022', () => {
     running.child.stdin.write(good(1) + bad('no'));
     await running.until('stderr', /TypeError/);
     await running.kill('SIGKILL');
-    const names = ['job', 'job-wal', 'job-shm', 'job.writing-results', 'job.writing-dead'];
+    const names = ['job', 'job-wal', 'job-shm', 'job.writing-results'];
     expect(names.map((name) => statSync(join(folder, name)).mode & 0o777)).toEqual(names.map(() => 0o600));
   });
 });
