@@ -46,35 +46,31 @@ const WAL_HEADER_BYTES = 16;
  */
 export class AppendedFile implements IncrementalFile {
   private readonly fd: number;
-  private readonly wal: WriteAheadLog | undefined;
-  private readonly path: string | undefined;
+  private readonly wal: WriteAheadLog;
   private walFd: number | undefined;
 
-  /**
-   * @param fd - is not closed by this class
-   * @param path - names the file in errors, unless it is standard output
-   */
-  constructor(fd: number, wal?: WriteAheadLog, path?: string) {
+  /** @param fd - is not closed by this class */
+  constructor(fd: number, wal: WriteAheadLog) {
     this.fd = fd;
     this.wal = wal;
-    this.path = path;
   }
 
   write(chunk: string | Uint8Array): void {
     const bytes = toBytes(chunk);
-    if (this.wal) this.log(bytes, this.wal);
-    this.append(bytes);
+    this.log(bytes);
+    appendWhole(this.fd, bytes);
   }
 
   close(): void {
     // If this run has opened no log, any log of an earlier run stays, because the file has not been repaired yet.
-    if (!this.wal || this.walFd === undefined) return;
+    if (this.walFd === undefined) return;
     closeSync(this.walFd);
     rmSync(this.wal.path, { force: true });
   }
 
   /** Records a chunk in the write-ahead log, and then the header: the offset of the chunk in the file, and its length. */
-  private log(bytes: Uint8Array, wal: WriteAheadLog): void {
+  private log(bytes: Uint8Array): void {
+    const { wal } = this;
     // The repair comes first, because it reads the old log, which opening with 'w' empties.
     if (this.walFd === undefined) this.repair(wal);
     try {
@@ -109,23 +105,27 @@ export class AppendedFile implements IncrementalFile {
     }
     // Terminate another writer's incomplete line, so that it does not merge with the first line of this run.
     // If the last byte cannot be read, the line is assumed to be complete.
-    if (size > 0 && (readOutput(size - 1, 1)?.[0] ?? LINE_FEED) !== LINE_FEED) this.append(toBytes('\n'));
+    if (size > 0 && (readOutput(size - 1, 1)?.[0] ?? LINE_FEED) !== LINE_FEED) appendWhole(this.fd, '\n');
   }
+}
 
-  /** A partial write is rolled back. */
-  private append(bytes: Uint8Array): void {
-    const { fd } = this;
-    const { size } = fstatSync(fd);
-    let written = 0;
-    try {
-      while (written < bytes.length) written += writeSync(fd, bytes, written);
-    } catch (error) {
-      // Undo the partial write only if the file has grown by exactly those bytes. Otherwise another process has also
-      // written, and truncating would destroy its data.
-      if (written > 0 && fstatSync(fd).size === size + written) ftruncateSync(fd, size);
-      // Only Linux reveals to which file the shell has redirected the output.
-      throw writeError(this.path ?? tryOr(() => readlinkSync(`/proc/self/fd/${fd}`)) ?? 'standard output', error);
-    }
+/**
+ * Appends a chunk to a file. A partial write is rolled back.
+ *
+ * @param path - names the file in errors, unless it is standard output
+ */
+export function appendWhole(fd: number, chunk: string | Uint8Array, path?: string): void {
+  const bytes = toBytes(chunk);
+  const { size } = fstatSync(fd);
+  let written = 0;
+  try {
+    while (written < bytes.length) written += writeSync(fd, bytes, written);
+  } catch (error) {
+    // Undo the partial write only if the file has grown by exactly those bytes. Otherwise another process has also
+    // written, and truncating would destroy its data.
+    if (written > 0 && fstatSync(fd).size === size + written) ftruncateSync(fd, size);
+    // Only Linux reveals to which file the shell has redirected the output.
+    throw writeError(path ?? tryOr(() => readlinkSync(`/proc/self/fd/${fd}`)) ?? 'standard output', error);
   }
 }
 

@@ -2,6 +2,7 @@
 
 import { lagCompensatedClock } from '../../base/platform/clocks.js';
 import { ERASE_BELOW, liveDisplays } from '../../base/platform/node/live-display.js';
+import { PoolClosedError } from '../../errors.js';
 import { MAX_DELAY_MS } from '../../utils/timers.js';
 import { tryOr } from '../../utils/try-or.js';
 import { drainOnSignals, isPresent, type PoolStatus } from '../pool-api.js';
@@ -13,6 +14,10 @@ export function handleSignals(pool: Parameters<typeof drainOnSignals>[0], screen
   drainOnSignals(pool, { timeout: MAX_DELAY_MS, signals: SIGNALS });
   suspendWithWorkers(pool, screen);
 }
+
+/** Whether an error says that the pool was stopped: gracefully, or at once by a second signal. */
+export const isInterrupt = (error: unknown): boolean =>
+  error instanceof PoolClosedError || (error as Error).name === 'AbortError';
 
 /**
  * Stops and continues the workers and their subprocesses together with the command. Ctrl-Z does not reach worker
