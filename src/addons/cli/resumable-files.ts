@@ -28,7 +28,7 @@ export interface IncrementalFile {
 }
 
 /** A side file in which a run with a journal records each chunk of output before appending it. */
-export interface WriteAheadLog {
+interface WriteAheadLog {
   readonly path: string;
   /** Whether an earlier run of the same job may have left a log. */
   readonly isResumed: boolean;
