@@ -36,7 +36,7 @@ const OVERWRITE_REASONS: Partial<Record<FileUse['kind'], string>> = {
  * @throws UsageError
  */
 export function checkDistinct(args: RunArguments): void {
-  const { files, worker, workerDataFile, journal, output, dead, report } = args;
+  const { files, worker, 'worker-data': workerDataFile, journal, output, dead, report } = args;
   // List the files that are read, and then those that are written.
   const uses = files.map(
     (file): FileUse =>
@@ -56,8 +56,8 @@ export function checkDistinct(args: RunArguments): void {
   if (partial) uses.push({ name: `the partial file of --output ${output}`, file: partial, kind: 'option' });
   const previous = previousLettersPath(args);
   if (previous) uses.push({ name: `the backup of --dead ${dead}`, file: previous, kind: 'option' });
-  // A journal has side files: two of SQLite, its lock, and the write-ahead logs of `AppendedFile`.
-  for (const ending of journal ? ['-wal', '-shm', '.lock', '.writing-results', '.writing-dead'] : []) {
+  // A journal has side files: two of SQLite, its lock, and the write-ahead log of `AppendedFile`.
+  for (const ending of journal ? ['-wal', '-shm', '.lock', '.writing-results'] : []) {
     uses.push({ name: `the journal's own ${ending} file`, file: `${journal?.file}${ending}`, kind: 'option' });
   }
   // Compare each use with `other`, the first use of the same file.
