@@ -12,7 +12,7 @@ import {
 import { join } from 'node:path';
 import { fileURLToPath } from 'node:url';
 import { expect, it } from 'vitest';
-import { SCHEMA_VERSION } from '../../../src/addons/journal/schema.js';
+import { SCHEMA_VERSION } from '../../../src/addons/journal/storage/schema.js';
 import { COMMAND } from '../../fixtures/journals/jobs.mjs';
 import { runCommand } from '../../support/command.js';
 import { fixture } from '../../support/pools.js';

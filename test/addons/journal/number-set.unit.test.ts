@@ -1,6 +1,6 @@
 import * as fc from 'fast-check';
 import { expect, it } from 'vitest';
-import { NumberSet } from '../../../src/addons/journal/number-set.js';
+import { NumberSet } from '../../../src/addons/journal/output/number-set.js';
 import { runs } from '../../support/property-runs.js';
 
 /** The numbers lie on both sides of a power of two, where the set divides them into pages. */

@@ -7,7 +7,7 @@ import { workerPool } from 'rearguard';
 import { type FileJournalOptions, fileJournal } from 'rearguard/journal';
 import { identity } from 'rxjs';
 import { describe, expect, it } from 'vitest';
-import { JournalWriter } from '../../../src/addons/journal/storage.js';
+import { JournalWriter } from '../../../src/addons/journal/storage/writer.js';
 import { folder, saving, sql } from '../../support/journaled.js';
 import { all } from '../../support/pools.js';
 import { warnings } from '../../support/warnings.js';

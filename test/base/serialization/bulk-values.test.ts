@@ -4,7 +4,7 @@ import { serialize } from 'node:v8';
 import * as fc from 'fast-check';
 import { createPool, pullFrom, solveWith } from 'rearguard';
 import { afterAll, beforeAll, describe, expect, it, vi } from 'vitest';
-import { toText } from '../../../src/addons/journal/values.js';
+import { toText } from '../../../src/addons/journal/storage/values.js';
 import { serializedBytes } from '../../../src/base/protocol/binary-codec.js';
 import { CloneWarning } from '../../../src/base/serialization/clone-checks.js';
 import { pack, snapshot } from '../../../src/base/serialization/pack-values.js';

@@ -9,7 +9,7 @@ import { fileJournal, readJournal } from 'rearguard/journal';
 import { inlineWorker } from 'rearguard/testing';
 import { lastValueFrom, toArray } from 'rxjs';
 import { describe, expect, it } from 'vitest';
-import { decodeValue } from '../../../src/addons/journal/outcome-codec.js';
+import { decodeValue } from '../../../src/addons/journal/storage/outcome-codec.js';
 import { unpack } from '../../../src/base/serialization/pack-values.js';
 import { CHILD, JOURNAL_OPTIONS, solve, TASKS } from '../../fixtures/stored-format/job.mjs';
 import { VALUES } from '../../fixtures/stored-format/values.mjs';

@@ -1,0 +1,296 @@
+// `rearguard run --journal`: identifies tasks, keeps the output consistent with the journal, and reports what earlier
+// runs have done.
+
+import { createHash } from 'node:crypto';
+import { setImmediate as nextTurn } from 'node:timers/promises';
+import { isAppending, statOf } from '../../../base/platform/node/file-status.js';
+import type { Journal } from '../../../options/types.js';
+import type { Task, WorkerId } from '../../../task.js';
+import { createJournal } from '../../journal/file-journal.js';
+import { JournalError } from '../../journal/journal-error.js';
+import type { CommandSettings } from '../../journal/settings.js';
+import { Database } from '../../journal/storage/connection.js';
+import { storageError } from '../../journal/storage/errors.js';
+import { checkWritable, realPath } from '../../journal/storage/paths.js';
+import { JournalReader } from '../../journal/storage/reader.js';
+import type { ResultSink, SinkEvents, Source, StreamMiddleware } from '../../pool-api.js';
+import { OrderedSink } from '../../pool-api.js';
+import type { ReportOptions } from '../../report/report.js';
+import { count, number } from '../../terminal/format.js';
+import { UsageError } from '../flags.js';
+import type { Positions } from '../input/failure-places.js';
+import { isRegularInput } from '../input/lines.js';
+import { fieldOf } from '../input/parse-task.js';
+import { checkLine, jsonLine, noJsonError } from '../output/json-lines.js';
+import { hasContent } from '../output/open-files.js';
+import type { TerminalOutput } from '../output/terminal.js';
+import type { RunArguments } from './run-arguments.js';
+
+type PrintFormat = Pick<RunArguments, 'outcomes' | 'output'>;
+
+export type PrintingJournal = Journal & StreamMiddleware & Positions;
+
+/**
+ * Returns the option `journal` of a run, if it has one.
+ *
+ * @throws UsageError: the journal has outcomes, and the run does not resume it. Or `--incremental` is given a pipe.
+ * @throws JournalError: the journal cannot be written.
+ */
+export function journalOfRun(
+  args: RunArguments,
+  workerData: unknown,
+  callbacks: Pick<CommandSettings, 'hasInvalidLines' | 'onForget'>,
+): PrintingJournal | undefined {
+  const { journal, id, output } = args;
+  if (!journal) return undefined;
+  const { file, resume, ...options } = journal;
+  if (!resume && hasContent(file)) {
+    throw new UsageError(`${file} is the journal of an earlier run: add --resume to continue it, or remove it`);
+  }
+  if (journal.incremental && !args.files.every(isRegularInput)) {
+    throw new UsageError(
+      '--incremental cannot read a pipe, which looks complete even if its writer has failed: save the input to a file',
+    );
+  }
+  // The summary of earlier runs opens the journal before the run does.
+  if (hasContent(file)) checkWritable(file, realPath(file));
+  // Each run writes the file of `--output` anew, but adds to standard output.
+  const replay = output === undefined ? 'none' : 'results';
+  // A name stands for the worker and its data, as in the library.
+  const variant = variantOf(id, journal.job ? undefined : workerData);
+  const renameRepeat = id === undefined ? numberRepeats(file) : undefined;
+  const settings = { variant, renameRepeat, failsFast: args['fail-fast'], ...callbacks };
+  return printingJournal(createJournal(file, { ...options, replay, id: taskIdentity(id) }, settings), args);
+}
+
+/**
+ * Describes `--id` and `--worker-data` as a _variant_ of the job, so that a run with other values counts as another
+ * job. The worker data may be large or secret, so only its hash is included.
+ */
+function variantOf(id: string | undefined, workerData: unknown): string {
+  const hash = workerData !== undefined && createHash('sha256').update(jsonLine(workerData)).digest('hex').slice(0, 16);
+  return [id !== undefined && `--id ${id}`, hash && `--worker-data with the hash ${hash}`].filter(Boolean).join(', ');
+}
+
+/** Keeps a journal and the output consistent. A result that cannot be printed fails its task before it is stored. */
+export function printingJournal(journal: Journal, format: PrintFormat): PrintingJournal {
+  let source: Source | undefined;
+  return {
+    ...journal,
+    positionOf: (index) => source?.positionOf?.(index),
+    // Outcomes pass from the journal's sink to `printingSink`, and from there to the pool's own.
+    wrapStream(stream) {
+      const createSession = (journal as Journal & StreamMiddleware).wrapStream(stream);
+      // The pool calls this function for each subscription. Its _session_ has the input (`open`) and the output
+      // (`sink`).
+      return (replaceWorkers) => {
+        const session = createSession(replaceWorkers);
+        return {
+          ...session,
+          open(...args) {
+            source = session.open(...args);
+            return source;
+          },
+          sink: (inner, events) => session.sink(printingSink(inner, events, format, stream.options.ordered), events),
+        };
+      };
+    },
+  };
+}
+
+/** Returns the function that gives a task its id in the journal: the field, if one is given, or else the whole task. */
+export const taskIdentity =
+  (field: string | undefined) =>
+  (task: unknown): string =>
+    idText(field === undefined ? task : fieldOf(task, field));
+
+/** The outcomes that earlier runs have stored. */
+export type PreviousCounts = NonNullable<ReportOptions['earlier']>;
+
+/**
+ * Reports the progress of earlier runs. Returns undefined if there were none.
+ *
+ * @throws UsageError: the destination of standard output may lack their results.
+ * @throws JournalError: the journal cannot be read.
+ */
+export async function printResumeSummary(
+  { journal, output, 'only-new': onlyNew }: RunArguments,
+  terminal: TerminalOutput,
+): Promise<PreviousCounts | undefined> {
+  if (!journal || !hasContent(journal.file)) return undefined;
+  const { done, failed } = await countOutcomes(journal.file);
+  // This precedes any message, which `2>&1` would put into the same file.
+  if (done > 0 && output === undefined && !onlyNew && mayStartAnew()) {
+    throw new UsageError(
+      'standard output is a pipe or a file as after > FILE, and would lack the results of earlier runs. The journal ' +
+        'still has them. For all results, use --output FILE. If the destination keeps the earlier ones, add --only-new',
+    );
+  }
+  const again = journal.retryFailed && failed > 0 ? ' (will be retried)' : '';
+  // An incremental run knows only at its end which of these outcomes still hold.
+  if (done + failed > 0 && !journal.incremental) {
+    terminal.notify(`earlier runs: ${number(done)} done, ${number(failed)} failed${again}`);
+  }
+  return { done, failed };
+}
+
+/** Whether standard output is a pipe, or a file that is not opened for appending. */
+function mayStartAnew(): boolean {
+  // Descriptor 1 is standard output.
+  const stats = statOf(1);
+  // A terminal, /dev/null and the socket of a supervisor are no place to keep results. On Windows, `isFIFO` is never
+  // true, so a pipe is what remains.
+  if (!stats || stats.isCharacterDevice() || stats.isSocket()) return false;
+  if (!stats.isFile()) return true;
+  // Where appending cannot be seen, a file with content has at least not been emptied by the shell.
+  return !(isAppending(1) ?? stats.size > 0);
+}
+
+/**
+ * Called after a complete run in which no task failed. If the journal still has failures, it says so, and returns
+ * true. They are counted again, because a retry may have replaced or deleted any number of them.
+ *
+ * @throws JournalError: the journal cannot be read.
+ */
+export async function reportEarlierFailures(
+  { journal }: RunArguments,
+  earlier: PreviousCounts | undefined,
+  terminal: TerminalOutput,
+): Promise<boolean> {
+  if (!journal || !earlier) return false;
+  const { file, retryFailed } = journal;
+  const { failed } = await countOutcomes(file);
+  if (failed === 0) return false;
+  const tasks = count(failed, { one: 'task', many: 'tasks' });
+  const advice = retryFailed
+    ? "not in this run's input, so not retried. If all are obsolete, run in SQLite: DELETE FROM outcomes WHERE status = 'failed'"
+    : 'use --retry-failed to retry them';
+  terminal.notify(`${tasks} failed in earlier runs: ${advice}`);
+  return true;
+}
+
+/**
+ * Extends the pool's sink: it rejects results that cannot be printed, and with `--output` it arranges
+ * results as a replay will, so that the file has the same lines whether or not the job was resumed.
+ */
+function printingSink(
+  inner: ResultSink,
+  events: SinkEvents,
+  { outcomes, output }: PrintFormat,
+  ordered: boolean,
+): ResultSink {
+  let sink = inner;
+  if (output !== undefined) {
+    sink = groupByTask(sink, events);
+    // Failures wait for their turn too, as they do in `inner` for any stream with `deadLetters`.
+    const ordersFailures = true;
+    // Results now pass through `OrderedSink`, `groupByTask` and `inner`, in that order. The last of these
+    // orders results too, but `groupByTask` reports all that it collects as consumed. Ordering ahead of `groupByTask`
+    // keeps the results that wait for their turn counted against the result capacity.
+    if (ordered) sink = new OrderedSink(sink, events, ordersFailures);
+  }
+  // The journal calls this before it stores a result. An error fails the task.
+  sink.prepare = ({ value: task }, result) => {
+    try {
+      // With `--outcomes`, the printed line includes the task, so that has to be printable too.
+      checkLine(outcomes ? { task, result } : result);
+    } catch (error) {
+      throw noJsonError(error as Error);
+    }
+  };
+  return sink;
+}
+
+/**
+ * Emits the streamed results of a task together when it succeeds, and none if it fails, which matches how a journal
+ * replays them. Buffered results count as consumed, or backpressure would keep the task from finishing.
+ */
+function groupByTask(inner: ResultSink, events: SinkEvents): ResultSink {
+  /** The results that each unfinished task has streamed so far: its _parts_. */
+  const streamed = new Map<Task, { readonly worker: WorkerId; readonly values: unknown[] }>();
+  return {
+    timed: inner.timed,
+    finish: (done) => inner.finish(done),
+    mute: (reason, keepsEarlier) => inner.mute(reason, keepsEarlier),
+    drop: (values, reason) => inner.drop?.(values, reason),
+    stopWaiting: (reason) => inner.stopWaiting?.(reason),
+    // A running task has streamed more results. They are held back until the task succeeds.
+    parts(worker, task, values) {
+      // A replayed task, which has no worker, has succeeded. Its next segment comes only once this one is printed.
+      if (worker === 0) return inner.parts(worker, task, values);
+      const parts = streamed.get(task) ?? { worker, values: [] };
+      streamed.set(task, parts);
+      for (const value of values) parts.values.push(value);
+      events.consumed(values.length);
+    },
+    // A streaming task has succeeded, so its parts are passed on.
+    ended(task, runTime) {
+      const parts = streamed.get(task);
+      streamed.delete(task);
+      if (parts) {
+        // While the parts were collected, they were reported as consumed, so that the task could go on. Now they
+        // must count against the result buffer again, to restore backpressure.
+        events.rebuffered?.(parts.values.length);
+        inner.parts(parts.worker, task, parts.values);
+      }
+      inner.ended(task, runTime);
+    },
+    // These tasks have returned one result each, so there is nothing to group.
+    deliver: (worker, tasks, values, times) => inner.deliver(worker, tasks, values, times),
+    fail(task, last, attach) {
+      streamed.delete(task);
+      inner.fail(task, last, attach);
+    },
+    cancel(tasks, reason) {
+      for (const task of tasks) streamed.delete(task);
+      inner.cancel(tasks, reason);
+    },
+  };
+}
+
+/** Counts the stored outcomes. It does not verify the rows, because the run does that. */
+async function countOutcomes(path: string): Promise<PreviousCounts> {
+  let journal: JournalReader | undefined;
+  try {
+    journal = new JournalReader(path, realPath(path));
+    const total = { done: 0, failed: 0 };
+    for (const { done, failed } of journal.counts()) {
+      total.done += done;
+      total.failed += failed;
+      // The counts come in portions, so that a large journal does not block the event loop.
+      await nextTurn();
+    }
+    return total;
+  } catch (error) {
+    throw storageError(path, 'read', error);
+  } finally {
+    journal?.close();
+  }
+}
+
+/**
+ * Returns the function that numbers the repeats of an id from 2, so that equal tasks get ids that do not depend on the
+ * order of the input. The journal itself notices a repeat, so a line that comes only once is never counted. The counts
+ * are kept in a temporary database, because they may not fit in memory. It disappears with the process.
+ *
+ * @param path - the journal, for errors
+ */
+export function numberRepeats(path: string): (id: string) => string {
+  // SQLite keeps a temporary table in a file. The counts need not survive a crash, so nothing is ever committed.
+  const database = new Database(':memory:');
+  database.exec('CREATE TEMP TABLE repeats (id TEXT PRIMARY KEY, count INTEGER) WITHOUT ROWID; BEGIN');
+  const sql = 'INSERT INTO repeats VALUES (?, 2) ON CONFLICT DO UPDATE SET count = count + 1 RETURNING count';
+  return (id) => {
+    try {
+      // SQLite would replace the lone surrogates of the bare id.
+      return `${id}\0${database.value(sql, JSON.stringify(id))}`;
+    } catch (cause) {
+      const message =
+        `the temporary folder cannot hold the repeated lines: ${(cause as Error).message}. Free some space, or set ` +
+        'TMPDIR (on Windows, TMP) to another folder, and continue with --resume';
+      throw new JournalError(path, message, { cause });
+    }
+  };
+}
+
+const idText = (value: unknown): string => (typeof value === 'string' ? value : jsonLine(value));

@@ -1,0 +1,50 @@
+// How an incremental run ends. It forgets the tasks that are gone, but only once it is sure that it has seen the whole job.
+
+import { AWAITED } from '../earlier-outcomes.js';
+import type { Steps } from '../input/coroutine.js';
+import type { JournalRun } from '../run.js';
+import type { CompleteInput } from './absent-tasks.js';
+
+/** Even a tiny job may lose this many results from one run to the next. */
+const USUAL_LOSS = 10;
+
+/** @throws JournalError: the input has completed, but may be only a part of the job. */
+export function refusePartialInput(run: JournalRun, { end, hasGaps }: CompleteInput): void {
+  // The command reports those itself.
+  if (run.settings.hasInvalidLines?.()) return;
+  // That is how a failed export or a wrong folder looks.
+  if (end === 0) {
+    throw run.error('the input is empty, so incremental has forgotten nothing. If no task is left, delete the journal');
+  }
+  if (hasGaps) {
+    throw run.error('some tasks had no valid id or were dropped, so incremental has forgotten nothing. Mend the input');
+  }
+  run.hasWholeInput = true;
+}
+
+/**
+ * Called when every task of the whole input has an outcome. Deletes those of the tasks that are gone.
+ *
+ * @throws JournalError: too few tasks have succeeded, as after half an upload or in an outage.
+ */
+export function* forgetAbsentTasks(run: JournalRun): Steps {
+  const { earlier, journal, settings, dependencies, count } = run;
+  const { resultCount = 0, rowCount } = journal.meta('job');
+  const [newCount, lastCount] = rowCount === undefined ? [count.tasks, resultCount] : [count.rows, rowCount];
+  const hasShrunk = lastCount - newCount > Math.max(USUAL_LOSS, lastCount / 3);
+  if (hasShrunk && !settings.allowShrink) {
+    throw run.error(
+      `${newCount} ${newCount === count.tasks ? 'tasks' : 'rows'} have a result, but ${lastCount} had one before, so ` +
+        'incremental has forgotten nothing. Check the input and the failed tasks. If that is intended, set ' +
+        'allowShrink (--allow-shrink) for one run',
+    );
+  }
+  journal.noteInJob({ resultCount: count.tasks, rowCount: count.rows });
+  const absent = [...earlier.seqs(AWAITED)];
+  yield* run.forgetInSteps(absent);
+  settings.onForget?.(absent.length);
+  if (dependencies) {
+    dependencies.giveUpOldVersions();
+    yield* run.updateFiles(dependencies);
+  }
+}

@@ -1,0 +1,272 @@
+// Looks up each task of the scheduler in the journal, and decides what the pool gets for it.
+//
+// - A task without an outcome is _executed_: it joins a batch for the pool.
+// - A task with an outcome is _skipped_, and a pending outcome is replayed in its place. If the task differs from the
+//   stored one, `changed-tasks.ts` decides whether it is executed again, or the run is refused.
+//
+// Leftovers need no decision, but they pass through `execute` and `restore` too, which keep track of the pool's index.
+
+import type { Task } from '../../../task.js';
+import { describeThrown, describeType, describeValue } from '../../../utils/describe.js';
+import { isTicketed, type SourceSink, taskError } from '../../pool-api.js';
+import { batchesIn, hasNewValues, holdsBatch, mayHoldBatch } from '../changes/batches.js';
+import { isReplaceable, verdictOn } from '../changes/changed-tasks.js';
+import { AWAITED, FAILED, PENDING, RETRIED, SKIPPED, VISITED } from '../earlier-outcomes.js';
+import type { JournalRun } from '../run.js';
+import type { TaskKey } from '../storage/schema.js';
+import type { HeldTasks } from './held-tasks.js';
+import type { Replay, Replayed } from './replay.js';
+
+const NUMBERED_BATCH =
+  'a journal without an id identifies tasks by number, but the arrays of batch cannot be numbered, because another ' +
+  'run may group the values differently: set the id option, as in fileJournal(path, { id: (rows) => rows[0].id, replay })';
+
+const INCREMENTAL_BATCH =
+  "incremental cannot follow a row that moves to another batch: put batch after the pool, or set replay: 'results'";
+
+const INCREMENTAL_PART =
+  'incremental needs the whole input in each run, but a queue or an earlier journal leaves out what is finished: ' +
+  "remove the option, or set replay: 'results' on the earlier journal";
+
+const FAILED_EARLIER =
+  'this task has failed in an earlier run, and was skipped: to run it again, set retryFailed: true';
+
+/** The part of the pool that receives tasks to execute, and outcomes to restore. */
+export type FilterOutput = Pick<SourceSink<unknown>, 'next' | 'restored'>;
+
+/** Decides for each task of the scheduler whether it is executed or skipped. */
+export class TaskFilter {
+  /** The number of the scheduler's next task. The source moves it when it seeks. */
+  nextNumber = 0;
+  /** Whether a task has come from a queue, or from an earlier journal that does not replay all its results. */
+  isInputPart = false;
+  /** Whether a task has had no valid id. */
+  hasInvalidTasks = false;
+  /** While the source has set this, the tasks to execute wait in it until `release`. */
+  held: HeldTasks | undefined;
+  /** Tasks to execute. They are passed to the pool together, by `flush`. */
+  private readonly batch: unknown[] = [];
+  protected readonly run: JournalRun;
+  protected readonly replay: Replay;
+  private readonly pool: FilterOutput;
+  /** The index that the pool will give to the next task. */
+  protected index = 0;
+  /** Whether the scheduler has produced a task with a valid id. */
+  private hasSeenId = false;
+  /** The `seq` of each outcome that a task in `batch` has made void. */
+  private readonly outdated: number[] = [];
+
+  constructor(run: JournalRun, replay: Replay, pool: FilterOutput) {
+    this.run = run;
+    this.replay = replay;
+    this.pool = pool;
+  }
+
+  /** The number of tasks that wait here. */
+  get size(): number {
+    return this.batch.length + (this.held?.queue.size ?? 0);
+  }
+
+  /** Gives up the tasks that wait for something. The batch is still flushed. */
+  takeWaiting(): unknown[] {
+    return this.held?.takeAll() ?? [];
+  }
+
+  /**
+   * Returns whether the task will be executed. It may be `Ticketed`, and then reaches the pool with its ticket.
+   *
+   * @throws JournalError: its id is invalid or repeated, it is a batch and has none, or it has changed.
+   */
+  add(task: unknown): boolean {
+    const { settings, handlesFailures } = this.run;
+    const value = isTicketed(task) ? task.value : task;
+    this.isInputPart ||= isTicketed(task) && !task.ticket.isAlwaysReplayed;
+    if (this.isInputPart && settings.incremental) throw this.run.error(INCREMENTAL_PART);
+    const position = this.takePosition();
+    const key = this.keyOf(value, position);
+    if (key instanceof Error) {
+      // The task has no id. Without `deadLetters` or `onOutcome` to handle failures, the whole stream fails. With them,
+      // the pool is given a ready-made failure for this task alone.
+      if (!handlesFailures) throw key;
+      this.hasInvalidTasks = true;
+      this.restore(this.replay.reject(task, taskError({ value, position, attempts: 0 } as Task, key)));
+      return false;
+    }
+    return this.executeOrSkip(task, value, key);
+  }
+
+  /** Adds a task to the batch for the next `flush`, and records the key under which the sink will store its outcome. */
+  execute(task: unknown, key: TaskKey): void {
+    this.run.keys.addPulled(this.index++, key);
+    this.batch.push(task);
+  }
+
+  /** Gives the pool a finished outcome. The pool indexes tasks as they arrive, so the earlier ones are sent first. */
+  restore(outcome: Replayed | undefined): void {
+    if (!outcome) return;
+    this.flush();
+    this.run.replayed.set(this.index++, outcome.delivery);
+    this.pool.restored?.(outcome);
+  }
+
+  /** Filters up to `count` of the held tasks again, and now executes them. */
+  release(count: number): void {
+    const { queue } = this.held as HeldTasks;
+    try {
+      // A task that ends the run stays in the queue, from which the source returns it.
+      for (let next = queue.peek(); next && this.batch.length < count; next = queue.peek()) {
+        if (next.runsAgain) this.execute(next.task, next.key);
+        else this.executeOrSkip(next.task, next.value, next.key, /* isReleased */ true);
+        queue.take();
+      }
+    } finally {
+      this.flush();
+    }
+  }
+
+  flush(): void {
+    // An outcome goes before its task runs, which may overwrite its output. After a kill, the edit could be undone.
+    if (this.outdated.length > 0) this.run.forget(this.outdated.splice(0));
+    if (this.batch.length > 0) this.pool.next(this.batch.splice(0));
+  }
+
+  protected takePosition(): number {
+    return this.nextNumber++;
+  }
+
+  /**
+   * Returns whether the task is executed. It is skipped if it repeats an id, or has an outcome that is not a retried
+   * failure. A repeated id throws, unless it can be renamed or `duplicateIds` is `'skip'`, which renames a batch.
+   *
+   * @param value - the task without its ticket
+   * @param isReleased - it has been held
+   */
+  protected executeOrSkip(task: unknown, value: unknown, key: TaskKey, isReleased = false): boolean {
+    const { journal, earlier, keys, settings } = this.run;
+    const seq = journal.find(key);
+    const held = isReleased ? undefined : this.held;
+    if (seq === undefined && held) {
+      held.push({ task, value, key });
+      return true;
+    }
+    // An id is repeated if its first task is still in the pool, or has an outcome that this run has visited before.
+    const isRepeated = seq === undefined ? keys.hasId(key.value) : !earlier.isUnvisited(seq);
+    if (seq !== undefined) earlier.change(seq, VISITED);
+    if (isRepeated) {
+      if (settings.renameRepeat) {
+        const renamed = { ...key, value: settings.renameRepeat(key.value as string) };
+        return this.executeOrSkip(task, value, renamed, isReleased);
+      }
+      if (settings.duplicateIds !== 'skip') {
+        throw this.run.error(
+          `two tasks have the id ${describeValue(key.value)}: make the ids unique, or set duplicateIds ` +
+            '(--duplicate-ids) to "skip". For the messages of a broker, set it to "redelivered"',
+        );
+      }
+      // A batch has the id of one of its values, so the others may be new.
+      if (holdsBatch(value)) {
+        return this.executeOrSkip(task, value, this.keyOfBatch(value, { ...key, value: `${key.value}+` }), isReleased);
+      }
+    } else if (seq === undefined || this.runsAgain(value, key, seq)) {
+      this.run.count.execute(batchesIn(value), key);
+      if (held) held.push({ task, value, key, runsAgain: true });
+      else this.execute(task, key);
+      return true;
+    }
+    if (!(isRepeated || earlier.has(seq as number, FAILED))) this.run.count.skip(batchesIn(value));
+    this.skip(task, isRepeated ? undefined : seq);
+    return false;
+  }
+
+  /**
+   * Returns whether a task is executed although it has the outcome `seq`. If so, it makes that outcome void.
+   *
+   * @throws JournalError: the task has changed, and its result cannot be replaced.
+   */
+  private runsAgain(task: unknown, key: TaskKey, seq: number): boolean {
+    const { journal, earlier } = this.run;
+    const verdict = earlier.has(seq, RETRIED) ? 'retry' : verdictOn(task, key, seq, this.run);
+    if (verdict === 'keep') return false;
+    if (verdict === 'retry') {
+      earlier.change(seq, RETRIED, SKIPPED | AWAITED | PENDING);
+      return true;
+    }
+    this.replace(seq);
+    // An earlier run may have stored a regrouped batch beside the old one.
+    for (let id = `${key.value}+`; key.kind === 'id' && mayHoldBatch(task); id += '+') {
+      const later = journal.find({ kind: 'id', value: id });
+      if (later === undefined || !isReplaceable(later, this.run)) break;
+      this.replace(later);
+    }
+    return true;
+  }
+
+  private replace(seq: number): void {
+    this.run.earlier.change(seq, VISITED, SKIPPED | AWAITED | PENDING);
+    this.outdated.push(seq);
+  }
+
+  /**
+   * Replays the outcome `seq` if it is pending, and releases the ticket of its task. A stored failure gives no result to
+   * save, so it counts as a dead letter, as it did in its own run.
+   */
+  private skip(task: unknown, seq: number | undefined): void {
+    const ticket = isTicketed(task) ? task.ticket : undefined;
+    // This is read first, because the consumer of the outcome may unsubscribe, which closes the journal.
+    const hasFailed = ticket && seq !== undefined && this.run.journal.outcome(seq)?.status === 'failed';
+    if (seq !== undefined) this.restore(this.replay.reach(seq));
+    if (hasFailed) ticket.release(false, { error: this.run.error(FAILED_EARLIER), isDeadLetter: true });
+    else ticket?.release(true);
+  }
+
+  /**
+   * Returns the key of a task in the journal: its id, or its position if there is no option `id`. Returns an error
+   * if only this task has no id, and throws if the fault would affect all tasks.
+   */
+  private keyOf(task: unknown, position: number): TaskKey | Error {
+    const { id, incremental, replay } = this.run.settings;
+    if (!id) {
+      if (holdsBatch(task)) throw this.run.error(NUMBERED_BATCH);
+      return { kind: 'number', value: position, position };
+    }
+    if (incremental && replay !== 'results' && holdsBatch(task)) throw this.run.error(INCREMENTAL_BATCH);
+    let value: unknown;
+    try {
+      value = id(task);
+    } catch (thrown) {
+      return this.run.error(`the id option threw: ${describeThrown(thrown)}`, thrown);
+    }
+    // A number that is not a safe integer may have been rounded, which could give two tasks the same id.
+    if (typeof value === 'string' || typeof value === 'bigint' || Number.isSafeInteger(value)) {
+      this.hasSeenId = true;
+      const key: TaskKey = { kind: 'id', value: String(value), position };
+      return mayHoldBatch(task) ? this.keyOfBatch(task, key) : key;
+    }
+    const error = this.run.error(
+      `the id option must return a string or a safe integer: it returned ${describeType(value)}`,
+    );
+    // If `id` returns a value such as an object or a promise before it has ever returned an id, the function itself
+    // is taken to be wrong. `undefined` or `null` may only mean that this task lacks a field.
+    if (!this.hasSeenId && value !== undefined && value !== null) throw error;
+    return error;
+  }
+
+  /**
+   * Appends `+` to the id of a batch, as long as that id belongs to a stored one that lacks some of its values, and that
+   * has to stay.
+   */
+  protected keyOfBatch(task: unknown, key: TaskKey): TaskKey {
+    const { journal, earlier, plan, tracker } = this.run;
+    // Where all results are replayed, the values of both batches would count twice.
+    if (plan.changedTask === 'replace' || (plan.changedTask === 'refuse' && tracker.replaysAll)) return key;
+    const seq = journal.find(key);
+    // A failure that is retried gives up its id.
+    if (seq === undefined || earlier.has(seq, RETRIED)) return key;
+    // An id that this run has seen before is a matter for `duplicateIds`.
+    if (!earlier.isUnvisited(seq) || isReplaceable(seq, this.run)) return key;
+    if (!hasNewValues(task, seq, this.run)) return key;
+    // The superseded batch is still a part of the job, and belongs here.
+    this.restore(this.replay.reach(seq));
+    return this.keyOfBatch(task, { ...key, value: `${key.value}+` });
+  }
+}

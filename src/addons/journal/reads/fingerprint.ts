@@ -1,0 +1,97 @@
+// The version of a file, as a worker reports it and a journal checks it. Journals store these hashes, so the same file
+// must give the same hash in every later release.
+
+import { createHash, hash } from 'node:crypto';
+import fs, { type BigIntStats } from 'node:fs';
+import { tryOr } from '../../../utils/try-or.js';
+import { chunksOf } from './lock-safe-read.js';
+
+// In a worker, these are taken before they are wrapped.
+const { lstatSync, readdirSync, readlinkSync, realpathSync, statSync } = fs;
+
+/**
+ * What a dependency covers of its path:
+ * - `content`: the bytes of a file, or that it is missing.
+ * - `module`: likewise, but not the kind of its line ends, which Git may change.
+ * - `status`: its _state_, which is its size and times. This is for a file that no worker has opened through `node:fs`.
+ * - `link`: where a symbolic link leads.
+ * - `names`, `tree`: the names in a folder, without or with those in its subfolders.
+ */
+export type Aspect = 'content' | 'module' | 'status' | 'link' | 'names' | 'tree';
+
+export interface Fingerprint {
+  readonly hash: string;
+  /**
+   * The state in which a file was hashed. While it has that state, it has this hash, and need not be read. If that is
+   * not certain, `TOO_NEW` is appended.
+   */
+  readonly stamp: string;
+}
+
+export const MISSING = 'missing';
+/** The hash of a file whose version is not known. It equals none that `fingerprintOf` returns. */
+export const UNKNOWN = 'unknown';
+export const TOO_NEW = '?';
+
+/** Hashing a larger file could time a task out, so its state stands for its content. */
+const MAX_HASHED_BYTES = 256 * 2 ** 20;
+/** FAT, the coarsest file system, stores times in these steps. A newer file could change again and keep its state. */
+const TICK_MS = 2000;
+const STATUS_OPTIONS = { bigint: true, throwIfNoEntry: false } as const;
+
+export const statusOf = (path: string): BigIntStats | undefined => tryOr(() => statSync(path, STATUS_OPTIONS));
+
+/** What shows of a file without opening it. */
+interface Look {
+  /** Undefined if the file is missing. */
+  readonly status?: BigIntStats | undefined;
+  readonly state: string;
+  /** The part of `state` that belongs to SQLite's log, which alone has the latest changes of a database. */
+  readonly logState?: string;
+}
+
+export function lookAt(path: string): Look {
+  const status = tryOr(() => lstatSync(path, STATUS_OPTIONS));
+  // The log is beside the file that a link leads to.
+  if (status?.isSymbolicLink()) return tryOr(() => lookAt(realpathSync.native(path)), { state: MISSING });
+  // New files in a folder are no change of the folder itself.
+  if (!status?.isFile()) return { status, state: status ? 'no file' : MISSING };
+  // A mere reader leaves an empty log, and may change its owner.
+  const log = statusOf(`${path}-wal`);
+  const logState = log?.size ? ` ${log.size} ${log.mtimeNs}` : '';
+  // Unlike the time of modification, the time of change cannot be set back.
+  return { status, state: `${status.size} ${status.ino} ${status.ctimeNs}${logState}`, logState };
+}
+
+/** @param known - an earlier fingerprint of the file, which is returned if it still holds */
+export function fingerprintOf(path: string, aspect: Aspect, known?: Fingerprint): Fingerprint {
+  if (aspect === 'link') return { hash: tryOr(() => hashOf(readlinkSync(path))) ?? MISSING, stamp: '' };
+  if (aspect === 'names' || aspect === 'tree') {
+    const names = tryOr(() => readdirSync(path, { recursive: aspect === 'tree' }));
+    return { hash: names ? hashOf(names.sort().join('\0')) : MISSING, stamp: '' };
+  }
+  const { status, state, logState } = lookAt(path);
+  if (state === known?.stamp || state === known?.hash) return known;
+  // Reading a pipe would take its content from the worker.
+  if (aspect === 'status' || !status?.isFile() || status.size > MAX_HASHED_BYTES) return { hash: state, stamp: '' };
+  const stamp = Date.now() - Number(status.ctimeMs) < TICK_MS ? state + TOO_NEW : state;
+  const contentHash = tryOr(() => (aspect === 'module' ? hashOfModule : hashOfFile)(chunksOf(path, status)));
+  return contentHash ? { hash: contentHash + logState, stamp } : { hash: state, stamp: '' };
+}
+
+/** 132 bits of SHA-256 keep the table small. */
+const HASH_LENGTH = 22;
+
+const hashOf = (content: string | Uint8Array): string => hash('sha256', content, 'base64').slice(0, HASH_LENGTH);
+
+function hashOfModule(chunks: Iterable<Buffer>): string {
+  // Latin-1 keeps all other bytes as they are.
+  const text = Array.from(chunks, (bytes) => bytes.toString('latin1')).join('');
+  return hashOf(Buffer.from(text.replaceAll('\r\n', '\n'), 'latin1'));
+}
+
+function hashOfFile(chunks: Iterable<Buffer>): string {
+  const content = createHash('sha256');
+  for (const bytes of chunks) content.update(bytes);
+  return content.digest('base64').slice(0, HASH_LENGTH);
+}
