@@ -306,6 +306,14 @@ describe('an incremental run', () => {
     expect(lastLine(stderr)).toBe('rearguard run: 0 ran, 3 unchanged, 37 removed, 0 failed');
   });
 
+  it('counts a task as removed if its file is gone too, but not if that was edited', async () => {
+    const { stderr } = await shell(
+      `ls *.txt > list; ${incremental} --lines list; rm a.txt; echo new > b.txt; ls *.txt > list; ${incremental} --lines list`,
+      { 'worker.mjs': worker, 'a.txt': 'a', 'b.txt': 'b', 'c.txt': 'c' },
+    );
+    expect(lastLine(stderr)).toBe('rearguard run: 1 ran, 1 unchanged, 1 removed, 0 failed');
+  });
+
   it('starts again once its journal is deleted', async () => {
     const { stdout, stderr, read } = await shell(`${incremental} second; rm j; ${incremental} first; echo $?`, job);
     expect([stdout, read('out')]).toEqual(['0\n', job.first]);

@@ -42,7 +42,7 @@ export function* forgetAbsentTasks(run: JournalRun): Steps {
   journal.noteInJob({ resultCount: count.tasks, rowCount: count.rows });
   const absent = [...earlier.seqs(AWAITED)];
   yield* run.forgetInSteps(absent);
-  settings.onForget?.(absent.length);
+  settings.onForget?.(absent.length + (dependencies?.forgottenIds.size ?? 0));
   if (dependencies) {
     dependencies.giveUpOldVersions();
     yield* run.updateFiles(dependencies);

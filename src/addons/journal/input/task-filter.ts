@@ -143,6 +143,7 @@ export class TaskFilter {
    */
   protected executeOrSkip(task: unknown, value: unknown, key: TaskKey, isReleased = false): boolean {
     const { journal, earlier, keys, settings } = this.run;
+    this.run.dependencies?.forgottenIds.delete(key.value);
     const seq = journal.find(key);
     const held = isReleased ? undefined : this.held;
     if (seq === undefined && held) {

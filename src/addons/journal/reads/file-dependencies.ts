@@ -9,7 +9,7 @@ import { environmentOf } from '../../../base/platform/node/environment.js';
 import { isNode } from '../../../base/platform/node/runtime.js';
 import { tryOr } from '../../../utils/try-or.js';
 import type { StreamInfo } from '../../pool-api.js';
-import type { FileRow } from '../storage/schema.js';
+import { decodeId, type FileRow, type OutcomeRow } from '../storage/schema.js';
 import { FileRecorder } from './file-recorder.js';
 import type { FileTable } from './file-table.js';
 import { type Aspect, type Fingerprint, fingerprintOf, statusOf } from './fingerprint.js';
@@ -42,6 +42,8 @@ const MAX_NAMESAKES = 16;
 export class Dependencies {
   private readonly table: FileTable;
   readonly recorder: FileRecorder;
+  /** The ids of the tasks that name a changed or missing file, until they come. Those that remain are gone. */
+  readonly forgottenIds: Set<unknown> = new Set();
   /** The rows that `check` has found outdated, each with the row that is to replace it, if any. */
   private readonly outdated: [FileRow, FileRow?][] = [];
   /** The path of each file that has changed, by the string with which a task names it, and by all its tails. */
@@ -85,14 +87,19 @@ export class Dependencies {
   }
 
   /** Returns the `seq` of each outcome whose task names a changed file. It yields after each, so that the caller can pause. */
-  *readersOfChangedFiles(outcomes: Iterable<readonly [seq: number, task: unknown]>): Generator<undefined, number[]> {
+  *readersOfChangedFiles(
+    outcomes: Iterable<Pick<OutcomeRow, 'seq' | 'id'> & { readonly task: unknown }>,
+  ): Generator<undefined, number[]> {
     const seqs: number[] = [];
     /** The changed files that all tasks so far name, such as the database into which the job saves. */
     let namedByAll: string[] | undefined;
     const { changedNames } = this;
-    for (const [seq, task] of changedNames.size > 0 ? outcomes : []) {
+    for (const { seq, id, task } of changedNames.size > 0 ? outcomes : []) {
       const paths = stringsOf(task).flatMap((text) => changedNames.get(text) ?? changedNames.get(tailOf(text)) ?? []);
-      if (paths.length > 0) seqs.push(seq);
+      if (paths.length > 0) {
+        seqs.push(seq);
+        this.forgottenIds.add(decodeId(id ?? ''));
+      }
       namedByAll = namedByAll?.filter((each) => paths.includes(each)) ?? paths;
       yield;
     }
