@@ -2,7 +2,7 @@
 import { statSync } from 'node:fs';
 import { join } from 'node:path';
 import { crc32 } from 'node:zlib';
-import { batch, pullFrom, workerPool } from 'rearguard';
+import { batch, pullFrom, saveWith, workerPool } from 'rearguard';
 import { fileJournal } from 'rearguard/journal';
 import { inlineWorker } from 'rearguard/testing';
 import { identity, map, noop } from 'rxjs';
@@ -119,17 +119,20 @@ describe.each<[string, (rows: unknown[]) => unknown]>([
     function night(
       length: number,
       count: number,
-      { failsFrom = Infinity, breaksOff = false, incremental = true } = {},
+      { first = 0, failsFrom = Infinity, breaksOff = false, incremental = true, replay = 'results' } = {},
     ) {
-      const journal = fileJournal(path, { id: (task) => rowsIn(task)[0]?.id ?? '', incremental, replay: 'results' });
+      const id = (task: unknown) => rowsIn(task)[0]?.id ?? '';
+      const journal = fileJournal(path, { id, incremental, replay: replay as 'none' | 'results' });
       function* rows() {
         // With a date, a task is not stored as plain JSON.
-        for (const id of range(length)) yield { id, day: new Date(0) };
+        for (const id of range(length, first)) yield { id, day: new Date(0) };
         if (breaksOff) throw new Error('the connection was lost');
       }
       const worker = inlineWorker((task: unknown) => ((rowsIn(task)[0]?.id ?? 0) < failsFrom ? 'saved' : down()));
       const scheduler = pullFrom(rows).pipe(batch({ count }), map(wrap));
-      return all(workerPool({ scheduler, worker, size: 1, journal, deadLetters: { next: noop } }));
+      return all(
+        workerPool({ scheduler, worker, size: 1, journal, deadLetters: { next: noop } }).pipe(saveWith(identity)),
+      );
     }
     return { night, path };
   }
@@ -168,6 +171,13 @@ describe.each<[string, (rows: unknown[]) => unknown]>([
     await night(1_000, 10, { incremental: false });
     await expect(night(400, 4)).rejects.toThrow('400 rows have a result, but 1000 had one');
     expect(await night(1_000, 500)).toHaveLength(2);
+  });
+
+  it('after several runs without incremental, each with another input', async () => {
+    const { night } = batched();
+    for (const first of [0, 1_000, 2_000, 0]) await night(1_000, 100, { first, incremental: false, replay: 'none' });
+    await expect(night(1_000, 100)).rejects.toThrow('1000 rows have a result, but 3000 had one');
+    expect(await night(3_000, 1_500)).toHaveLength(2);
   });
 
   it('only once, if unfinished runs have formed other batches', async () => {

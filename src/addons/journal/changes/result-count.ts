@@ -17,6 +17,23 @@ export class ResultCount {
   rows = 0;
   /** The rows of each batch that is being executed. */
   private readonly running = new WeakMap<TaskKey, number>();
+  private readonly isIncremental: boolean;
+  /** The stored `rowCount`, as long as this run may raise it. That of a complete incremental run stays. */
+  private storedRows = Number.POSITIVE_INFINITY;
+
+  constructor(isIncremental: boolean) {
+    this.isIncremental = isIncremental;
+  }
+
+  /** Returns the counts with which the run starts. It yields after each range of rows, so that the caller can pause. */
+  *begin(journal: JournalReader, stored: StoredCounts = {}): Generator<undefined, StoredCounts> {
+    const { resultCount, rowCount } = stored;
+    const counts = this.isIncremental
+      ? yield* recount(journal, stored)
+      : { resultCount, rowCount, hasUncountedResults: true };
+    if (!counts.resultCount || !this.isIncremental) this.storedRows = counts.rowCount ?? 0;
+    return counts;
+  }
 
   skip(batches: Batches): void {
     this.add(rowsOf(batches));
@@ -27,8 +44,17 @@ export class ResultCount {
     if (rows !== 1) this.running.set(key, rows);
   }
 
-  store({ key, texts }: NewOutcome): void {
-    if (texts.failure === undefined) this.add(this.running.get(key) ?? 1);
+  /** Counts new outcomes. Returns the `rowCount` to store with them, if that has grown. */
+  store(outcomes: readonly NewOutcome[]): number | undefined {
+    const rowsBefore = this.rows;
+    for (const { key, texts } of outcomes) {
+      if (texts.failure === undefined) this.add(this.running.get(key) ?? 1);
+    }
+    // Each incremental run has the whole input. Any other may have a new one, which adds to the earlier ones.
+    if (this.isIncremental) return this.rows > this.storedRows ? this.rows : undefined;
+    this.storedRows = Math.max(this.rows, this.storedRows + this.rows - rowsBefore);
+    // Without batches, the next incremental run gets the same number by counting the outcomes.
+    return this.rows > this.tasks ? this.storedRows : undefined;
   }
 
   private add(rows: number): void {
@@ -39,13 +65,11 @@ export class ResultCount {
 
 const rowsOf = (batches: Batches): number => batches.reduce((sum, { length }) => sum + length, 0) || 1;
 
-/** Returns the counts with which a run starts. It yields after each range of rows, so that the caller can pause. */
-export function* countsAtStart(
+/** Counts the stored outcomes, unless the stored counts cover them. */
+function* recount(
   journal: JournalReader,
-  isIncremental: boolean,
-  { resultCount = 0, rowCount, hasUncountedResults }: StoredCounts = {},
+  { resultCount = 0, rowCount, hasUncountedResults }: StoredCounts,
 ): Generator<undefined, StoredCounts> {
-  if (!isIncremental) return { resultCount, rowCount, hasUncountedResults: true };
   if (!hasUncountedResults && (rowCount !== undefined || resultCount > 0)) return { resultCount, rowCount };
   let stored = 0;
   for (const { done } of journal.isNew ? [] : journal.counts()) {

@@ -118,7 +118,10 @@ interface JobVersion {
   readonly hasEndedByFailure?: boolean | undefined;
   /** How many tasks had a result after the last complete incremental run. It outlasts a change of the version. */
   readonly resultCount?: number | undefined;
-  /** The same with a batch as its rows, if that is known. Until a run is complete, it is the most that one has reached. */
+  /**
+   * The same with a batch as its rows, if that is known. Until a run is complete, it is the most that one has reached.
+   * A run without `incremental` adds its new rows.
+   */
   readonly rowCount?: number | undefined;
   /** The latest run was not incremental, so it may have added results without counting them. */
   readonly hasUncountedResults?: boolean | undefined;
