@@ -14,10 +14,14 @@ export function refusePartialInput(run: JournalRun, { end, hasGaps }: CompleteIn
   if (run.settings.hasInvalidLines?.()) return;
   // That is how a failed export or a wrong folder looks.
   if (end === 0) {
-    throw run.error('the input is empty, so incremental has forgotten nothing. If no task is left, delete the journal');
+    throw run.error(
+      'the input is empty, so incremental counts no task as removed. If no task is left, delete the journal',
+    );
   }
   if (hasGaps) {
-    throw run.error('some tasks had no valid id or were dropped, so incremental has forgotten nothing. Mend the input');
+    throw run.error(
+      'some tasks had no valid id or were dropped, so incremental counts no task as removed. Mend the input',
+    );
   }
   run.hasWholeInput = true;
 }
@@ -35,7 +39,7 @@ export function* forgetAbsentTasks(run: JournalRun): Steps {
   if (hasShrunk && !settings.allowShrink) {
     throw run.error(
       `${newCount} ${newCount === count.tasks ? 'tasks' : 'rows'} have a result, but ${lastCount} had one before, so ` +
-        'incremental has forgotten nothing. Check the input and the failed tasks. If that is intended, set ' +
+        'incremental counts no task as removed. Check the input and the failed tasks. If that is intended, set ' +
         'allowShrink (--allow-shrink) for one run',
     );
   }
