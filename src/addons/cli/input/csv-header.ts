@@ -60,7 +60,9 @@ export class Header {
       const problem = `this row has more fields than the header and line ${line}`;
       throw new FormatError(`${problem}. Put a field that holds the delimiter in quotes`, this.firstRow.line);
     }
-    const isTooLong = filled > names.length || cells.length > Math.max(names.length, width);
+    // An unnamed column that the first row lacks comes from a stray delimiter in the header, so it allows no value.
+    const columns = this.emptyColumns.length > 0 ? names.length : Math.max(minWidth, Math.min(names.length, width));
+    const isTooLong = filled > columns || cells.length > Math.max(names.length, width);
     if (isFirst && isTooLong) {
       throw new FormatError(`the row has a field that the header does not name. ${TITLE_HINT}, or add the name`, line);
     }
