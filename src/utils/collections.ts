@@ -44,12 +44,6 @@ export class ArrayQueue<V> {
     return taken;
   }
 
-  clear(): void {
-    this.values = [];
-    this.head = 0;
-    this.tail = 0;
-  }
-
   private moveTo(head: number): void {
     const shouldCompact = head > COMPACT_THRESHOLD && head * 2 > this.tail;
     if (shouldCompact) this.values = this.values.slice(head, this.tail);
