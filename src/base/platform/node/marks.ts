@@ -12,12 +12,13 @@ export const THREAD_MARK = 'rearguard';
  */
 export type ThreadMark = Int32Array;
 
-export const newThreadMark = (): ThreadMark => new Int32Array(new SharedArrayBuffer(Int32Array.BYTES_PER_ELEMENT));
+/** A number in shared memory, such as a mark. A thread can wait for it to change from 0. */
+export const newSharedCell = (): Int32Array => new Int32Array(new SharedArrayBuffer(Int32Array.BYTES_PER_ELEMENT));
 
-/** Writes the thread id into a mark and wakes the thread that waits for it. */
-export function signMark(mark: ThreadMark, id: number): void {
-  Atomics.store(mark, 0, id);
-  Atomics.notify(mark, 0);
+/** Writes `value` into a shared cell, and wakes the thread that waits for it. */
+export function fillCell(cell: Int32Array, value: number): void {
+  Atomics.store(cell, 0, value);
+  Atomics.notify(cell, 0);
 }
 
 /** The name of the symbol with which the preload marks a worker process. */

@@ -9,7 +9,7 @@ import { Writable } from 'node:stream';
 import { isMainThread, type Worker } from 'node:worker_threads';
 import { setTimeout } from '../../../utils/timers.js';
 import type { Envelope, Output } from '../../protocol/handshake.js';
-import { OUTPUT_SENT } from './marks.js';
+import { fillCell, newSharedCell, OUTPUT_SENT } from './marks.js';
 import type { ReadableInternals } from './node-internals.js';
 import { isNode, MIB } from './runtime.js';
 
@@ -34,7 +34,7 @@ export function forwardOutput(post: (notice: Envelope) => void, onSent: () => vo
         typeof data === 'string' && encoding === 'utf8' ? data : new Uint8Array(Buffer.from(data, encoding));
       bytes += chunk.length;
       // When the window is full, this thread blocks on a shared cell until `writeOutput` sets it.
-      const resume = bytes >= WINDOW_BYTES ? new Int32Array(new SharedArrayBuffer(4)) : undefined;
+      const resume = bytes >= WINDOW_BYTES ? newSharedCell() : undefined;
       post({ rearguard: { type: 'output', stream, chunk, resume } });
       onSent();
       if (resume) {
@@ -65,10 +65,7 @@ export function writeOutput(worker: Worker, { stream, chunk, resume }: Output): 
   if (state.pipes.includes(target)) worker[stream].emit('data', Buffer.from(chunk));
   else if (!state.ended) worker[stream].push(chunk);
   if (!resume) return;
-  const resumeWorker = (): void => {
-    Atomics.store(resume, 0, 1);
-    Atomics.notify(resume, 0);
-  };
+  const resumeWorker = (): void => fillCell(resume, 1);
   // The worker is blocked until the target has room, which the callback of an empty write signals. Unlike `drain`, it
   // also comes if the stream fails. The prototype's method is used because a replaced `write` may drop callbacks.
   if (target.writableNeedDrain) Writable.prototype.write.call(target, '', 'utf8', resumeWorker);
