@@ -121,7 +121,8 @@ export function forEachMember(object: object, visit: (member: unknown) => void, 
 }
 
 /** The value of an own property, without calling a getter. */
-export const ownValue = (value: object, key: string): unknown => Object.getOwnPropertyDescriptor(value, key)?.value;
+export const ownValue = (value: object, key: PropertyKey): unknown =>
+  Object.getOwnPropertyDescriptor(value, key)?.value;
 
 /** The _tag_ of an object: `Map` for `[object Map]`. */
 export const objectTagOf = (value: object): string => Object.prototype.toString.call(value).slice(8, -1);
