@@ -1,8 +1,7 @@
-import { mkdir, readdir, rm, writeFile } from 'node:fs/promises';
+import { mkdir, readdir, readFile, rename, rm, writeFile } from 'node:fs/promises';
 import { join } from 'node:path';
-import { saveWith, type WorkerOf, workerPool } from 'rearguard';
+import { type WorkerOf, workerPool } from 'rearguard';
 import { fileJournal } from 'rearguard/journal';
-import { count, lastValueFrom } from 'rxjs';
 import type solver from './rebuild.worker.ts';
 
 const worker: WorkerOf<typeof solver> = new URL('./rebuild.worker.ts', import.meta.url);
@@ -13,15 +12,34 @@ await mkdir('output', { recursive: true });
 const journal = fileJournal('output/rebuild.journal', {
   id: (path: string) => path,
   incremental: true,
-  replay: 'none',
+  replay: 'results',
+  allowShrink: process.argv.includes('--allow-shrink'),
 });
-const saved$ = workerPool({ scheduler: paths, worker, journal }).pipe(
-  saveWith(({ name, bytes }) => writeFile(join('output', `${name}.gz`), bytes)),
-  count(),
-);
-console.log(`Files rebuilt: ${await lastValueFrom(saved$)}`);
+const built$ = workerPool({
+  scheduler: paths,
+  worker,
+  journal,
+  // A file that fails keeps its old output, and the others are built.
+  deadLetters({ task, error }) {
+    console.error(`${task}: ${error.message}`);
+    process.exitCode = 1;
+  },
+});
 
-// Only a job that has succeeded gets here.
+let written = 0;
+for await (const { name, bytes } of built$) {
+  const path = join('output', `${name}.gz`);
+  const old = await readFile(path).catch(() => undefined);
+  if (old?.equals(bytes)) continue;
+  // With a rename, a crash or a full disk cannot leave half an output.
+  await writeFile(`${path}.partial`, bytes, { flush: true });
+  await rename(`${path}.partial`, path);
+  written++;
+}
+console.log(`Files written: ${written}`);
+
+// Only a job that has reached its end gets here.
 for (const name of await readdir('output')) {
-  if (name.endsWith('.json.gz') && !names.has(name.slice(0, -3))) await rm(join('output', name));
+  const isOrphan = name.endsWith('.json.gz') && !names.has(name.slice(0, -3));
+  if (isOrphan || name.endsWith('.json.gz.partial')) await rm(join('output', name));
 }

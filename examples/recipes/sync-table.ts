@@ -6,6 +6,8 @@ import type solver from './geocode.worker.ts';
 import type { Customer } from './geocode.worker.ts';
 
 const worker: WorkerOf<typeof solver> = new URL('./geocode.worker.ts', import.meta.url);
+const workerData = process.env.GEOCODER_URL;
+if (!workerData) throw new Error('set GEOCODER_URL to the address of your geocoder');
 
 // The decoder drops a byte order mark, and throws if the file is not UTF-8.
 const text = new TextDecoder('utf-8', { fatal: true }).decode(await readFile('customers.ndjson'));
@@ -25,6 +27,7 @@ db.exec('CREATE TABLE IF NOT EXISTS places (id PRIMARY KEY, latitude, longitude)
 const insert = db.prepare('INSERT INTO places VALUES (:id, :latitude, :longitude)');
 
 db.exec('BEGIN; DELETE FROM places');
-for await (const place of workerPool({ scheduler: customers, worker, journal })) insert.run(place);
+const places$ = workerPool({ scheduler: customers, worker, workerData, journal });
+for await (const place of places$) insert.run(place);
 // Only a job that has succeeded gets here.
 db.exec('COMMIT');

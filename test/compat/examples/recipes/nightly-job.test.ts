@@ -50,24 +50,36 @@ function newHome(): string {
 
 const CRON_COMMAND = readFileSync(join(RECIPES, 'nightly.cron'), 'utf8').replace('0 3 * * * ', '');
 
+const PROGRAM = 'cd ~/shop/recipes && node sync-table.ts';
+const GOOD_ROWS = 'cd ~/shop/recipes && node sync-good-rows.ts';
+const SCRIPT = 'cd ~/shop/recipes && sh nightly.sh';
+
+/** Sets up a project and its geocoder. `night` runs `line` on a file, and `last` is that run's shell. */
+async function newShop(line: string) {
+  const home = newHome();
+  const geocoder = await startGeocoder();
+  const env = { HOME: home, GEOCODER_URL: geocoder.url };
+  let running: Running;
+
+  async function night(text: string, answers: typeof geocoder.answers = () => true, command = line) {
+    writeFileSync(join(home, 'shop/recipes/customers.ndjson'), text);
+    Object.assign(geocoder, { asked: 0, answers });
+    running = start('sh', ['-c', command], home, env, { detached: true });
+    const { code } = await running.ended;
+    using db = new DatabaseSync(join(home, 'shop/recipes/shop.db'), { timeout: 5_000 });
+    const rows = db.prepare('SELECT id, latitude FROM places').all();
+    return { code, asked: geocoder.asked, table: Object.fromEntries(rows.map(Object.values)) };
+  }
+  return { night, env, last: () => running };
+}
+
 describe.each([
-  { form: 'the program', line: 'cd ~/shop/recipes && node sync-table.ts', shortOutage: 1 },
-  { form: 'the line for cron', line: CRON_COMMAND, shortOutage: 3 },
+  { form: 'the program', line: PROGRAM, shortOutage: 1 },
+  { form: 'the program that loads the good rows', line: GOOD_ROWS, shortOutage: 1 },
+  { form: 'the script', line: SCRIPT, shortOutage: 3 },
 ])('$form', ({ line, shortOutage }) => {
   test('keeps the table in step on good nights, and leaves it alone on bad ones', async () => {
-    const home = newHome();
-    const geocoder = await startGeocoder();
-    let running: Running;
-
-    async function night(text: string, answers: typeof geocoder.answers = () => true, command = line) {
-      writeFileSync(join(home, 'shop/recipes/customers.ndjson'), text);
-      Object.assign(geocoder, { asked: 0, answers });
-      running = start('sh', ['-c', command], home, { HOME: home, GEOCODER_URL: geocoder.url }, { detached: true });
-      const { code } = await running.ended;
-      using db = new DatabaseSync(join(home, 'shop/recipes/shop.db'), { timeout: 5_000 });
-      const rows = db.prepare('SELECT id, latitude FROM places').all();
-      return { code, asked: geocoder.asked, table: Object.fromEntries(rows.map(Object.values)) };
-    }
+    const { night, env, last } = await newShop(line);
 
     const first = customers(60);
     expect(await night(fileOf(first)), 'the first night').toEqual({ code: 0, asked: 60, table: first });
@@ -90,7 +102,7 @@ describe.each([
     const moved = customers(60, (at) => 1_000 + at);
     const killsAtForty = (count: number): boolean => {
       // The negative pid addresses the shell's process group, which has the job too.
-      if (count === 40) process.kill(-(running.child.pid as number), 'SIGKILL');
+      if (count === 40) process.kill(-(last().child.pid as number), 'SIGKILL');
       return true;
     };
     const killed = await night(fileOf(moved), killsAtForty);
@@ -100,9 +112,42 @@ describe.each([
     expect(resumed.asked).toBeLessThan(60);
 
     const few = customers(5, (at) => 1_000 + at);
-    const allowing = line.replace(/sync-table\.ts|--incremental/, '$& --allow-shrink');
+    const allowing = `${line} --allow-shrink`;
     expect(await night(fileOf(few), undefined, allowing), 'a real loss').toEqual({ code: 0, asked: 0, table: few });
+
+    const address = env.GEOCODER_URL;
+    env.GEOCODER_URL = '';
+    expect(await night(fileOf(few)), 'no address').toMatchObject({ asked: 0, table: few });
+    expect(await last().ended).not.toMatchObject({ code: 0 });
+    expect((await last().ended).stderr).toContain('GEOCODER_URL');
+    env.GEOCODER_URL = `${address}/v2`;
+    expect(await night(fileOf(few)), 'a new address').toEqual({ code: 0, asked: 5, table: few });
   });
+});
+
+test('with outcomes, a bad row keeps its old value, the rest is loaded, and the exit code is 1', async () => {
+  const { night, last } = await newShop(GOOD_ROWS);
+  await night(fileOf({ bad: 1, edited: 2, removed: 3 }));
+
+  // The geocoder finds no place for these.
+  const file = fileOf({ bad: Number.NaN, edited: 20, badAndNew: Number.NaN, added: 4 });
+  const table = { bad: 1, edited: 20, added: 4 };
+  expect(await night(file)).toEqual({ code: 1, asked: 4, table });
+  expect((await last().ended).stderr).toMatch(/^bad: .*no place/m);
+  expect(await night(file), 'the next night').toEqual({ code: 1, asked: 2, table });
+
+  const mended = { ...table, bad: 10 };
+  expect(await night(fileOf(mended))).toEqual({ code: 0, asked: 1, table: mended });
+});
+
+test('the line for cron prints nothing on a good night, and the reason on a bad one', async () => {
+  const { night, last } = await newShop(CRON_COMMAND);
+  const table = { a: 1, b: 2 };
+  expect(await night(fileOf(table))).toEqual({ code: 0, asked: 2, table });
+  expect(await last().ended).toEqual({ code: 0, stdout: '', stderr: '' });
+
+  expect(await night(fileOf({ a: 10, b: Number.NaN }))).toEqual({ code: 1, asked: 2, table });
+  expect((await last().ended).stdout).toMatch(/^Exit code 3: .*no place for customer b/);
 });
 
 test('the program has fewer than 40 lines', () => {
