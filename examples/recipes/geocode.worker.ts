@@ -9,6 +9,7 @@ let service: string;
 
 /** The address comes as `workerData`, because a journal cannot see an environment variable. */
 function setup(workerData: string) {
+  if (!workerData) throw new Error('pass the address of your geocoder as workerData');
   service = workerData;
 }
 

@@ -54,7 +54,7 @@ const PROGRAM = 'cd ~/shop/recipes && node sync-table.ts';
 const GOOD_ROWS = 'cd ~/shop/recipes && node sync-good-rows.ts';
 const SCRIPT = 'cd ~/shop/recipes && sh nightly.sh';
 
-/** Sets up a project and its geocoder. `night` runs `line` on a file, and `last` is that run's shell. */
+/** Sets up a project and its geocoder. `night` runs `line` on a file, and `last` returns that run's shell. */
 async function newShop(line: string) {
   const home = newHome();
   const geocoder = await startGeocoder();
@@ -138,6 +138,14 @@ test('with outcomes, a bad row keeps its old value, the rest is loaded, and the 
 
   const mended = { ...table, bad: 10 };
   expect(await night(fileOf(mended))).toEqual({ code: 0, asked: 1, table: mended });
+});
+
+test('with outcomes, nothing is loaded if over a third of the rows fail', async () => {
+  const { night } = await newShop(GOOD_ROWS);
+  const table = customers(20);
+  await night(fileOf(table));
+  const mostlyBad = customers(20, (at) => (at < 11 ? Number.NaN : 100));
+  expect(await night(fileOf(mostlyBad))).toEqual({ code: 1, asked: 20, table });
 });
 
 test('the line for cron prints nothing on a good night, and the reason on a bad one', async () => {
