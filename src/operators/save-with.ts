@@ -42,6 +42,9 @@ import { createOperator, type MapAsyncOperator, type MapAsyncOptions } from './m
  * `subscribe()` directly on the pool without a callback for results, or with the journal's option `replay: 'results'`.
  * But only the last of these lets a pipe end in `mapAsync`, because that may be a dry run.
  *
+ * **A result that ends the pipe** before it is saved ends every run there. So catch errors inside `map`, put `takeWhile`
+ * after `saveWith`, and put `take` before `concatAll`.
+ *
  * **Shutdown** Do not await `pool.close()` inside your function, because the pool waits for that function in turn.
  *
  * See [the guide on checkpointing](../../docs/guides/checkpointing.md#saving-results).
