@@ -14,8 +14,7 @@ import type { RunArguments } from './run-arguments.js';
 /** A file that a run uses, and its name in error messages. */
 interface FileUse {
   readonly name: string;
-  /** A path or a file descriptor. */
-  readonly file: string | number;
+
   /**
    * The first three kinds are read. A `stream` is stdout or stderr, and an `option` is a file that is written because
    * of a flag.
@@ -37,44 +36,42 @@ const OVERWRITE_REASONS: Partial<Record<FileUse['kind'], string>> = {
  */
 export function checkDistinct(args: RunArguments): void {
   const { files, worker, 'worker-data': workerDataFile, journal, output, dead, report } = args;
-  // List the files that are read, and then those that are written.
-  const uses = files.map(
-    (file): FileUse =>
-      file === STDIN ? { name: 'standard input', file: 0, kind: 'tasks' } : { name: file, file, kind: 'tasks' },
-  );
-  uses.push({ name: fileURLToPath(worker), file: fileURLToPath(worker), kind: 'worker' });
-  if (workerDataFile) uses.push({ name: `--worker-data ${workerDataFile}`, file: workerDataFile, kind: 'data' });
-  const firstWritten = uses.length;
-  uses.push(
-    { name: 'standard output', file: process.stdout.fd, kind: 'stream' },
-    { name: 'standard error', file: 2, kind: 'stream' },
-  );
+  const firstUses = new Map<string, FileUse>();
+  /** Compares a use of a path or a descriptor with the first use of the same file. */
+  const use = (name: string, file: string | number, kind: FileUse['kind'] = 'option'): void => {
+    const identity = identityOf(file);
+    if (identity === undefined) return;
+    const first = firstUses.get(identity);
+    if (!first) firstUses.set(identity, { name, kind });
+    if (!first || kind in OVERWRITE_REASONS) return;
+    const isRead = first.kind in OVERWRITE_REASONS;
+    // Two writers are allowed if they share a pipe, or if they are stdout and stderr, which after `2>&1` share their
+    // file offset. The streams come before the options, so if this use is a stream, the other writer is one too.
+    if (!isRead && (identity.startsWith('pipe') || kind === 'stream')) return;
+    const reason = OVERWRITE_REASONS[first.kind] ?? 'one would overwrite the other';
+    throw new UsageError(`${name} and ${first.name} are the same file: ${reason}. Write to another one`);
+  };
+
+  // The files that are read come first.
+  for (const file of files) {
+    if (file === STDIN) use('standard input', 0, 'tasks');
+    else use(file, file, 'tasks');
+  }
+  use(fileURLToPath(worker), fileURLToPath(worker), 'worker');
+  if (workerDataFile) use(`--worker-data ${workerDataFile}`, workerDataFile, 'data');
+
+  use('standard output', process.stdout.fd, 'stream');
+  use('standard error', 2, 'stream');
   for (const [option, file] of Object.entries({ journal: journal?.file, output, dead, report })) {
-    if (file !== undefined) uses.push({ name: `--${option} ${file}`, file, kind: 'option' });
+    if (file !== undefined) use(`--${option} ${file}`, file);
   }
   const partial = output !== undefined && tryOr(() => partialPath(output));
-  if (partial) uses.push({ name: `the partial file of --output ${output}`, file: partial, kind: 'option' });
+  if (partial) use(`the partial file of --output ${output}`, partial);
   const previous = previousLettersPath(args);
-  if (previous) uses.push({ name: `the backup of --dead ${dead}`, file: previous, kind: 'option' });
+  if (previous) use(`the backup of --dead ${dead}`, previous);
   // A journal has side files: two of SQLite, its lock, and the write-ahead log of `AppendedFile`.
   for (const ending of journal ? ['-wal', '-shm', '.lock', '.writing-results'] : []) {
-    uses.push({ name: `the journal's own ${ending} file`, file: `${journal?.file}${ending}`, kind: 'option' });
-  }
-  // Compare each use with `other`, the first use of the same file.
-  const identities = uses.map(({ file }) => identityOf(file));
-  for (const [at, { name, kind }] of uses.entries()) {
-    const identity = identities[at];
-    // There is no conflict if this use only reads, if the file has no identity (a terminal), or if this is its first
-    // use. The search comes second, because there may be many thousands of inputs.
-    if (at < firstWritten || identity === undefined) continue;
-    const other = uses[identities.indexOf(identity)] as FileUse;
-    if (other === uses[at]) continue;
-    const isRead = other.kind in OVERWRITE_REASONS;
-    // Two writers are allowed if they share a pipe, or if they are stdout and stderr, which after `2>&1` share their
-    // file offset. The streams are listed before the options, so if this use is a stream, the other writer is one too.
-    if (!isRead && (identity.startsWith('pipe') || kind === 'stream')) continue;
-    const reason = OVERWRITE_REASONS[other.kind] ?? 'one would overwrite the other';
-    throw new UsageError(`${name} and ${other.name} are the same file: ${reason}. Write to another one`);
+    use(`the journal's own ${ending} file`, `${journal?.file}${ending}`);
   }
 }
 
