@@ -6,15 +6,12 @@ const grouped = new Intl.NumberFormat('en');
 const short = new Intl.NumberFormat('en', { notation: 'compact', maximumSignificantDigits: 3 });
 
 /** The word for a task: `file`, `files`. */
-export interface Unit {
-  readonly one: string;
-  readonly many: string;
-}
+export type Unit = readonly [one: string, many: string];
 
 export const number = (value: number): string => grouped.format(value);
 
 /** Formats a count, such as `1 file` or `1,200 files`. */
-export const count = (value: number, { one, many }: Unit): string => `${number(value)} ${value === 1 ? one : many}`;
+export const count = (value: number, [one, many]: Unit): string => `${number(value)} ${value === 1 ? one : many}`;
 
 /** Formats a rate, such as `1.2M/s` or `0.25/s`. */
 export const perSecond = (rate: number): string => `${short.format(rate)}/s`;

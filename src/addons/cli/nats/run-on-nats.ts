@@ -94,7 +94,7 @@ export async function serveCallers({ servers, name, login, replicas }: NatsAddre
     const { workers } = await firstValueFrom(pool.status$);
     const size = workers.filter(isPresent).length;
     // Announce the server only if the pool is still open: a signal may have closed it while the server was connecting.
-    if (pool.isOpen) terminal.notify(`serving ${name} with ${count(size, { one: 'worker', many: 'workers' })}`);
+    if (pool.isOpen) terminal.notify(`serving ${name} with ${count(size, ['worker', 'workers'])}`);
     // The total of a pool counts the calls so far, but a server cannot know how many will follow.
     terminal.watch({ status$: pool.status$.pipe(map((status) => ({ ...status, total: undefined }))) });
     await server.closed;

@@ -161,7 +161,7 @@ export async function reportEarlierFailures(
   const { file, retryFailed } = journal;
   const { failed } = await countOutcomes(file);
   if (failed === 0) return false;
-  const tasks = count(failed, { one: 'task', many: 'tasks' });
+  const tasks = count(failed, ['task', 'tasks']);
   const advice = retryFailed
     ? "not in this run's input, so not retried. If all are obsolete, run in SQLite: DELETE FROM outcomes WHERE status = 'failed'"
     : 'use --retry-failed to retry them';
