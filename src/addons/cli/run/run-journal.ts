@@ -218,8 +218,7 @@ function groupByTask(inner: ResultSink, events: SinkEvents): ResultSink {
     parts(worker, task, values) {
       // A replayed task, which has no worker, has succeeded. Its next segment comes only once this one is printed.
       if (worker === 0) return inner.parts(worker, task, values);
-      const parts = streamed.get(task) ?? { worker, values: [] };
-      streamed.set(task, parts);
+      const parts = streamed.getOrInsert(task, { worker, values: [] });
       for (const value of values) parts.values.push(value);
       events.consumed(values.length);
     },

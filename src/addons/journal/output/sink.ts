@@ -62,13 +62,11 @@ export class JournalSink extends WrappingSink implements ResultSink {
 
   /** Returns the delivery of a task's outcome, which has `replay` if the task was restored from the journal. */
   deliveryOf(task: Task): OutcomeDelivery {
-    let delivery = this.deliveries.get(task);
-    if (!delivery) {
-      delivery = this.run.replayed.get(task.index) ?? { seq: undefined, unsaved: 0 };
+    return this.deliveries.getOrInsertComputed(task, () => {
+      const replayed = this.run.replayed.get(task.index);
       this.run.replayed.delete(task.index);
-      this.deliveries.set(task, delivery);
-    }
-    return delivery;
+      return replayed ?? { seq: undefined, unsaved: 0 };
+    });
   }
 
   /**
@@ -357,12 +355,7 @@ export class JournalSink extends WrappingSink implements ResultSink {
 
   /** Returns the draft of a task. The first call creates it. */
   private draftOf(task: Task): Draft {
-    let draft = this.drafts.get(task);
-    if (!draft) {
-      draft = { encoder: new ValueEncoder(this.run.serializer) };
-      this.drafts.set(task, draft);
-    }
-    return draft;
+    return this.drafts.getOrInsertComputed(task, () => ({ encoder: new ValueEncoder(this.run.serializer) }));
   }
 
   /** Of a broker's message only the payload is stored. If `payload` throws, the pool has already failed the task. */

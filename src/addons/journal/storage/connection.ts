@@ -90,11 +90,7 @@ export class Database {
   }
 
   private prepare(sql: string, returnArrays = false): StatementSync {
-    let statement = this.statements.get(sql);
-    if (!statement) {
-      statement = this.connection.prepare(sql);
-      this.statements.set(sql, statement);
-    }
+    const statement = this.statements.getOrInsertComputed(sql, () => this.connection.prepare(sql));
     statement.setReturnArrays(returnArrays);
     return statement;
   }
