@@ -40,7 +40,12 @@ export function toText(value: unknown, serializer?: Serializer): string {
   // JSON has no `undefined`, so an empty wrapper stands for it.
   if (value === undefined) return `{"${PACKED}":[]}`;
   // A user's object that looks like a wrapper would be unwrapped on reading, so it has to be wrapped itself.
-  if (fitsJson(value, MAX_DEPTH) && !isPacked(value) && !isSerialized(value) && !isEncoded(value)) {
+  if (
+    fitsJson(value, MAX_DEPTH) &&
+    !isWrapper(PACKED, value) &&
+    !isWrapper(SERIALIZED, value) &&
+    !isWrapper(ENCODED, value)
+  ) {
     return JSON.stringify(value);
   }
   if (serializer) return `{"${ENCODED}":${packedText(encodeWith(serializer, value))}}`;
@@ -52,7 +57,7 @@ export function toText(value: unknown, serializer?: Serializer): string {
 export function fromText(parsed: unknown, serializer?: Serializer): unknown {
   // `toText` writes plain JSON or one of three wrappers: _encoded_ by the option `serializer`, _serialized_ by the
   // serializers of threads.js, or _packed_ as bytes. The first two contain a packed value, hence the recursion.
-  if (isEncoded(parsed)) {
+  if (isWrapper(ENCODED, parsed)) {
     try {
       if (serializer) return decodeWith(serializer, fromText(parsed[ENCODED]));
     } catch (cause) {
@@ -61,14 +66,14 @@ export function fromText(parsed: unknown, serializer?: Serializer): unknown {
     }
     throw new RearguardError('the journal was written with a serializer: use readJournal(path, { serializer })');
   }
-  if (isSerialized(parsed)) {
+  if (isWrapper(SERIALIZED, parsed)) {
     const [text, positions] = parsed[SERIALIZED];
     const encoded = fromText(text) as unknown[];
     // With `positions`, the value is an array in which only those members were serialized. Otherwise the whole was.
     for (const at of positions ?? []) encoded[at] = threadsJs().deserialize(encoded[at]);
     return positions ? encoded : threadsJs().deserialize(encoded);
   }
-  if (!isPacked(parsed)) return parsed;
+  if (!isWrapper(PACKED, parsed)) return parsed;
   const [bytes, natives] = parsed[PACKED].map((text) => Buffer.from(text as string, 'base64'));
   // A wrapper without bytes stands for `undefined`. `natives` are any parts that `pack` left to V8's serializer.
   return bytes && unpack(natives ? [bytes, ...(deserialize(natives) as unknown[])] : bytes);
@@ -79,9 +84,9 @@ const threadsJs = (): Serializers => (serializers ??= loadedSerializers());
 
 function packedText(value: unknown): string {
   const packed = pack(value, { remote: 'a journal' });
-  if (!Array.isArray(packed)) return `{"${PACKED}":["${base64(packed)}"]}`;
+  if (!Array.isArray(packed)) return `{"${PACKED}":["${packed.toBase64()}"]}`;
   const [bytes, ...natives] = packed;
-  return `{"${PACKED}":["${base64(bytes as Uint8Array)}","${base64(serialize(natives))}"]}`;
+  return `{"${PACKED}":["${(bytes as Uint8Array).toBase64()}","${serialize(natives).toBase64()}"]}`;
 }
 
 /**
@@ -112,15 +117,15 @@ function serializedText(value: unknown): string | undefined {
   return positions.length > 0 ? `{"${SERIALIZED}":[${packedText(encoded)},[${positions}]]}` : undefined;
 }
 
-const base64 = ({ buffer, byteOffset, length }: Uint8Array): string =>
-  Buffer.from(buffer, byteOffset, length).toString('base64');
+/** What each kind of wrapper holds. */
+interface Wrapped {
+  readonly [PACKED]: PackedText;
+  readonly [SERIALIZED]: SerializedText;
+  readonly [ENCODED]: unknown;
+}
 
-const hasOnly = (key: string, value: unknown): boolean =>
+const isWrapper = <Key extends keyof Wrapped>(key: Key, value: unknown): value is Pick<Wrapped, Key> =>
   isObject(value) && key in value && Object.keys(value).length === 1;
-
-const isPacked = (value: unknown): value is { readonly [PACKED]: PackedText } => hasOnly(PACKED, value);
-const isSerialized = (value: unknown): value is { readonly [SERIALIZED]: SerializedText } => hasOnly(SERIALIZED, value);
-const isEncoded = (value: unknown): value is { readonly [ENCODED]: unknown } => hasOnly(ENCODED, value);
 
 /**
  * Whether the value survives a JSON round trip.

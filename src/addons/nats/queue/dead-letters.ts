@@ -31,9 +31,9 @@ export function toLetterError(thrown: unknown): DeadLetterError {
     const reduced = tryOr(() => reduceError(thrown, length, new Set()));
     // `reduced` is missing if `undefined` was thrown, or if reading the value throws, as a getter or a proxy may.
     const error = reduced ?? { name: 'Error', message: describeThrown(thrown).slice(0, length) };
-    // Shortening a text may leave half a surrogate pair, and the JSON tool jq rejects that. A round trip through a
-    // `Buffer` turns such a half into the replacement character.
-    const json = JSON.stringify(error, (_, part) => (typeof part === 'string' ? Buffer.from(part).toString() : part));
+    // Shortening a text may leave half a surrogate pair, and the JSON tool jq rejects that. `toWellFormed` turns such
+    // a half into the replacement character.
+    const json = JSON.stringify(error, (_, part) => (typeof part === 'string' ? part.toWellFormed() : part));
     if (Buffer.byteLength(json) > MAX_ERROR_BYTES) continue;
     // At its default depth, `console.log` would hide the causes.
     const print = (_: number, options: object): string => inspect(JSON.parse(json), { ...options, depth: null });
