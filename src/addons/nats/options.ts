@@ -4,7 +4,7 @@ import type { ConnectionOptions, NatsConnection } from '@nats-io/transport-node'
 import { OptionError } from '../../errors.js';
 import { checkAll, invalidOption, isRecord, optional, type Rule, type Rules, satisfying } from '../../options/rules.js';
 import { describeValue } from '../../utils/describe.js';
-import { MAX_DELAY_MS } from '../../utils/timers.js';
+import { isDuration, MAX_DELAY_MS } from '../../utils/timers.js';
 import { clientOptions, isConnection } from './address.js';
 
 /** The options that identify a queue on a NATS server. */
@@ -65,7 +65,7 @@ const MIN_ACK_WAIT_MS = 500;
 
 export const ackWaitRule: Rule<number> = satisfying(
   `a number of milliseconds from ${MIN_ACK_WAIT_MS}, up to ${MAX_DELAY_MS}`,
-  (value) => typeof value === 'number' && value >= MIN_ACK_WAIT_MS && value <= MAX_DELAY_MS,
+  (value) => isDuration(value) && value >= MIN_ACK_WAIT_MS,
 );
 
 const connectionRule: Rule<NatsOptions['connection']> = (value, option) => {

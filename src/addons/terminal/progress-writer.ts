@@ -1,6 +1,7 @@
 // Writes the lines of the progress display to a terminal or a log, without disturbing other output.
 
 import { spawn } from 'node:child_process';
+import { noop } from 'rxjs';
 import { ERASE_BELOW, endsLine, interceptTerminalWrites, liveDisplays } from '../../base/platform/node/live-display.js';
 
 /** Returns a surface that redraws its lines on a terminal. In pipes, files and CI it appends lines instead. */
@@ -54,7 +55,7 @@ function logSurface(screen: ProgressScreen): Surface {
     open: () => openedAt.set(screen, performance.now()),
     draw: (lines) => lines.forEach(print),
     print,
-    close: () => undefined,
+    close: noop,
   };
 }
 
@@ -173,16 +174,16 @@ class TerminalSurface implements Surface {
 function eraseIfKilled(screen: ProgressScreen): () => void {
   const { fd } = screen as { readonly fd?: number };
   // The helper needs a file descriptor to write to, and `/bin/sh`. Without a helper, there is nothing to send.
-  if (fd === undefined || process.platform === 'win32') return () => undefined;
+  if (fd === undefined || process.platform === 'win32') return noop;
   try {
     const script = String.raw`read -r _ || printf '\033[J'`;
     const helper = spawn('/bin/sh', ['-c', script], { stdio: ['pipe', fd, 'ignore'], detached: true });
     // The helper is only cosmetic, so a failure to start it or to write to it is ignored.
-    helper.on('error', () => undefined).unref();
-    helper.stdin?.on('error', () => undefined);
+    helper.on('error', noop).unref();
+    helper.stdin?.on('error', noop);
     return () => void helper.stdin?.end('\n');
   } catch {
     // The permission model of Node forbids processes.
-    return () => undefined;
+    return noop;
   }
 }

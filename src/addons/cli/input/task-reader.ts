@@ -4,6 +4,7 @@ import type { Readable } from 'node:stream';
 import { setImmediate as nextTurn, setTimeout as sleep } from 'node:timers/promises';
 import { noop } from 'rxjs';
 import { isRecord } from '../../../options/rules.js';
+import { lastStep } from '../../../utils/iterators.js';
 import { UsageError } from '../flags.js';
 import { jsonLine } from '../output/json-lines.js';
 import { type Blocks, type InputFormat, readBlocks } from './formats.js';
@@ -140,7 +141,7 @@ export class TaskReader implements AsyncIterableIterator<unknown> {
       }
       const hasMore = await this.readBlock();
       this.events.read();
-      if (!hasMore) return { done: true, value: undefined };
+      if (!hasMore) return lastStep();
     }
   }
 
@@ -149,7 +150,7 @@ export class TaskReader implements AsyncIterableIterator<unknown> {
     this.fileIndex = this.files.length;
     this.block = [];
     this.stream?.destroy();
-    return { done: true, value: undefined };
+    return lastStep();
   }
 
   /**

@@ -4,7 +4,7 @@
 import { Buffer } from 'node:buffer';
 import { createInterface } from 'node:readline';
 import { PassThrough, type Writable } from 'node:stream';
-import { filter, type Observable, type Subscription, take } from 'rxjs';
+import { filter, noop, type Observable, type Subscription, take } from 'rxjs';
 import { statOf } from '../../../base/platform/node/file-status.js';
 import { TaskError } from '../../../errors.js';
 import type { FailedAttempt } from '../../../task.js';
@@ -303,7 +303,7 @@ export class TextOutput {
   private readonly batch = new LineBatch();
   /** All lines of the pending batch share this promise. `settle` resolves or rejects it. */
   private written: Promise<void> = Promise.resolve();
-  private settle: (error?: Error | null) => void = () => undefined;
+  private settle: (error?: Error | null) => void = noop;
   private drained: Promise<void> | undefined;
 
   /** @param write - used instead of the stream's own, because lines may have to appear above a progress display */
@@ -329,7 +329,7 @@ export class TextOutput {
         };
       });
       // A caller may ignore the promise, which must not cause an unhandled rejection.
-      this.written.catch(() => undefined);
+      this.written.catch(noop);
     }
     this.batch.add(line);
     const { written } = this;
@@ -420,7 +420,7 @@ function linesTo(output: TextOutput): Writable {
   createInterface({ input })
     .on('line', (line) => output.line(line))
     // A worker that does not stop may still print after the stream has ended. The resulting error is ignored.
-    .on('error', () => undefined);
+    .on('error', noop);
   return input;
 }
 
