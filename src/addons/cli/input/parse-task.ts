@@ -49,7 +49,7 @@ export function fieldOf(task: unknown, field: string): unknown {
   if (!isObject(task)) return undefined;
   if (Object.hasOwn(task, field)) return Reflect.get(task, field);
   const dot = field.indexOf('.');
-  const outer = dot < 0 ? undefined : field.slice(0, dot);
-  if (outer === undefined || !Object.hasOwn(task, outer)) return undefined;
+  const outer = field.slice(0, dot);
+  if (dot < 0 || !Object.hasOwn(task, outer)) return undefined;
   return fieldOf(Reflect.get(task, outer), field.slice(dot + 1));
 }
