@@ -32,8 +32,10 @@ export async function* readCsv(
     const bad = block.find((each) => typeof each !== 'string');
     if (bad) throw encodingError(bad.text, line + openLines.length + block.indexOf(bad));
     const { data, errors } = await parse(block as string[], openLines.length > 0);
-    for (const each of block as string[]) openLines.push(each);
-    openLength += (block as string[]).reduce((length, each) => length + each.length + 1, 0);
+    for (const each of block as string[]) {
+      openLines.push(each);
+      openLength += each.length + 1;
+    }
     const malformed = new Set(errors.map(({ row }) => row));
     const records: InputRecord[] = [];
     let used = 0;
