@@ -234,29 +234,36 @@ function checkCombinations(flags: object): void {
 
 /** `--retry-failed` and `--incremental` imply `--resume`. */
 function journalOf(flags: FlagValues<typeof FLAGS>): RunArguments['journal'] {
-  const { journal: file, resume, 'retry-failed': retryFailed, 'duplicate-ids': duplicateIds } = flags;
-  const { job, force, incremental, 'skip-changed': skipChangedTasks, 'allow-shrink': allowShrink } = flags;
-  if (file === undefined) return undefined;
-  const options = { retryFailed, incremental, allowShrink, duplicateIds, job, force, skipChangedTasks };
-  return { file, resume: resume || retryFailed || incremental, ...options };
+  if (flags.journal === undefined) return undefined;
+  return {
+    file: flags.journal,
+    resume: flags.resume || flags['retry-failed'] || flags.incremental,
+    retryFailed: flags['retry-failed'],
+    incremental: flags.incremental,
+    allowShrink: flags['allow-shrink'],
+    duplicateIds: flags['duplicate-ids'],
+    job: flags.job,
+    force: flags.force,
+    skipChangedTasks: flags['skip-changed'],
+  };
 }
 
 /** Converts the flags that map directly to options of the pool. */
 function poolOptions(flags: FlagValues<typeof FLAGS>): RunArguments['options'] {
-  const { recycle, retry: count, 'retry-delay': delay, ordered, size, timeout, rate } = flags;
+  const { retry: count, 'retry-delay': delay } = flags;
   return {
-    recycle,
+    recycle: flags.recycle,
     retry: delay === undefined ? count : { count: count as number, delay },
     maxFailuresInARow: flags['max-failures-in-a-row'],
-    ordered,
-    size,
+    ordered: flags.ordered,
+    size: flags.size,
     concurrencyPerWorker: flags['concurrency-per-worker'],
     isolation: isolationOf(flags),
-    timeout,
+    timeout: flags.timeout,
     startTimeout: flags['start-timeout'],
     stopTimeout: flags['stop-timeout'],
     queueCapacity: flags['queue-capacity'],
-    rate,
+    rate: flags.rate,
   };
 }
 
