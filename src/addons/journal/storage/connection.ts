@@ -35,11 +35,6 @@ export class Database {
     this.prepare(sql).run(...parameters);
   }
 
-  /** Returns the first row, if there is one. */
-  get<Row>(sql: string, ...parameters: SqlValue[]): Row | undefined {
-    return this.prepare(sql).get(...parameters) as Row | undefined;
-  }
-
   /** Returns the first column of the first row, if there is one. */
   value<V>(sql: string, ...parameters: SqlValue[]): V {
     return this.row(sql, ...parameters)?.[0] as V;
@@ -47,12 +42,12 @@ export class Database {
 
   /** Returns the columns of the first row, if there is one. */
   row(sql: string, ...parameters: SqlValue[]): Columns | undefined {
-    return this.prepare(sql, /* returnArrays */ true).get(...parameters) as Columns | undefined;
+    return this.prepare(sql).get(...parameters) as Columns | undefined;
   }
 
   /** Iterates over the columns of each row. */
   rows(sql: string, ...parameters: SqlValue[]): Iterable<Columns> {
-    return this.prepare(sql, /* returnArrays */ true).iterate(...parameters) as Iterable<unknown> as Iterable<Columns>;
+    return this.prepare(sql).iterate(...parameters) as Iterable<unknown> as Iterable<Columns>;
   }
 
   /** Lets the queries in `work` share one read lock, which makes small ones three times as fast. */
@@ -89,9 +84,9 @@ export class Database {
     if (this.connection.isOpen && this.connection.isTransaction) this.run('ROLLBACK');
   }
 
-  private prepare(sql: string, returnArrays = false): StatementSync {
+  private prepare(sql: string): StatementSync {
     const statement = this.statements.getOrInsertComputed(sql, () => this.connection.prepare(sql));
-    statement.setReturnArrays(returnArrays);
+    statement.setReturnArrays(true);
     return statement;
   }
 }

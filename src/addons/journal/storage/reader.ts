@@ -71,10 +71,11 @@ export class JournalReader {
   }
 
   meta<Key extends keyof Meta>(key: Key): Meta[Key] {
-    const row = this.database.get<{ value: string }>('SELECT * FROM meta WHERE key = ?', key);
+    const row = this.database.row('SELECT * FROM meta WHERE key = ?', key);
     if (!row) throw corrupt(this.path, `the table meta has no row "${key}"`);
-    this.verify('meta', Object.values(row));
-    return JSON.parse(row.value);
+    this.verify('meta', row);
+    const [, value] = row;
+    return JSON.parse(value as string);
   }
 
   /** Returns the highest `seq`, `child` or `segment` of a table, or -1 if it is empty. */
@@ -93,11 +94,11 @@ export class JournalReader {
       max(seq) AS last FROM (SELECT seq, status FROM outcomes WHERE seq > ? ORDER BY seq LIMIT ${RANGE_ROWS})`;
     if (!this.hasTables) return;
     for (let after = -1; ;) {
-      const range = this.database.get<{ done: number; failed: number; last: number | null }>(sql, after);
+      const [done, failed, last] = this.database.row(sql, after) as [number, number, number | null];
       // The maximum of no rows is NULL, so a null `last` means that all rows have been counted.
-      if (!range || range.last === null) return;
-      after = range.last;
-      yield range;
+      if (last === null) return;
+      after = last;
+      yield { done, failed };
     }
   }
 
@@ -110,17 +111,14 @@ export class JournalReader {
 
   /** Returns a segment of the outcome `seq`: a JSON array of streamed results. */
   segment(segment: number, seq: number): string {
-    const row = this.database.get<{ results: string; checksum: number }>(
-      'SELECT * FROM segments WHERE segment = ?',
-      segment,
-    );
-    if (row && checksumOf([segment, row.results]) === row.checksum) return row.results;
+    const [, results, checksum] = this.database.row('SELECT * FROM segments WHERE segment = ?', segment) ?? [];
+    if (checksumOf([segment, results as string]) === checksum) return results as string;
     throw corrupt(this.path, `row ${segment} of the table segments is missing or damaged`, toRunAgain(seq));
   }
 
   /** Returns the lowest task number, starting at `from`, that has no outcome, but at most `from + RANGE_ROWS`. */
   nextMissing(from: number): number {
-    if (!this.database.get('SELECT 1 FROM outcomes WHERE number = ?', from)) return from;
+    if (!this.database.row('SELECT 1 FROM outcomes WHERE number = ?', from)) return from;
     // `from` has an outcome, so look for the first outcome in the range whose successor has none.
     const missing = this.database.value<number | undefined>(
       `SELECT number + 1 FROM outcomes AS previous
