@@ -1,7 +1,7 @@
 // The version of a file, as a worker reports it and a journal checks it. Journals store these hashes, so the same file
 // must give the same hash in every later release.
 
-import { createHash, hash } from 'node:crypto';
+import { createHash } from 'node:crypto';
 import fs, { type BigIntStats } from 'node:fs';
 import { tryOr } from '../../../utils/try-or.js';
 import { chunksOf } from './lock-safe-read.js';
@@ -65,32 +65,30 @@ export function lookAt(path: string): Look {
 
 /** @param known - an earlier fingerprint of the file, which is returned if it still holds */
 export function fingerprintOf(path: string, aspect: Aspect, known?: Fingerprint): Fingerprint {
-  if (aspect === 'link') return { hash: tryOr(() => hashOf(readlinkSync(path))) ?? MISSING, stamp: '' };
+  if (aspect === 'link') return { hash: tryOr(() => hashOf([readlinkSync(path)])) ?? MISSING, stamp: '' };
   if (aspect === 'names' || aspect === 'tree') {
     const names = tryOr(() => readdirSync(path, { recursive: aspect === 'tree' }));
-    return { hash: names ? hashOf(names.sort().join('\0')) : MISSING, stamp: '' };
+    return { hash: names ? hashOf([names.sort().join('\0')]) : MISSING, stamp: '' };
   }
   const { status, state, logState } = lookAt(path);
   if (state === known?.stamp || state === known?.hash) return known;
   // Reading a pipe would take its content from the worker.
   if (aspect === 'status' || !status?.isFile() || status.size > MAX_HASHED_BYTES) return { hash: state, stamp: '' };
   const stamp = Date.now() - Number(status.ctimeMs) < TICK_MS ? state + TOO_NEW : state;
-  const contentHash = tryOr(() => (aspect === 'module' ? hashOfModule : hashOfFile)(chunksOf(path, status)));
+  const contentHash = tryOr(() => (aspect === 'module' ? hashOfModule : hashOf)(chunksOf(path, status)));
   return contentHash ? { hash: contentHash + logState, stamp } : { hash: state, stamp: '' };
 }
 
 /** 132 bits of SHA-256 keep the table small. */
 const HASH_LENGTH = 22;
 
-const hashOf = (content: string | Uint8Array): string => hash('sha256', content, 'base64').slice(0, HASH_LENGTH);
-
 function hashOfModule(chunks: Iterable<Buffer>): string {
   // Latin-1 keeps all other bytes as they are.
   const text = Array.from(chunks, (bytes) => bytes.toString('latin1')).join('');
-  return hashOf(Buffer.from(text.replaceAll('\r\n', '\n'), 'latin1'));
+  return hashOf([Buffer.from(text.replaceAll('\r\n', '\n'), 'latin1')]);
 }
 
-function hashOfFile(chunks: Iterable<Buffer>): string {
+function hashOf(chunks: Iterable<string | Buffer>): string {
   const content = createHash('sha256');
   for (const bytes of chunks) content.update(bytes);
   return content.digest('base64').slice(0, HASH_LENGTH);
