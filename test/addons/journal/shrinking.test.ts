@@ -55,6 +55,17 @@ describe.each(['none', 'results'] as const)('with replay: %s', (replay) => {
   });
 });
 
+it('keeps the count through a run in which some tasks fail, but does not raise it', async () => {
+  warnings();
+  const { night } = nightly();
+  const failFrom = (first: number) => (task: Task) => (Number(task) < first ? 'saved' : down());
+  await night(range(60), { workerData: 1 });
+  expect((await night(range(90), { workerData: 2, solve: failFrom(41) })).error).toBeUndefined();
+  expect((await night(range(28), { workerData: 2 })).error).toMatchObject(refusal(28, 60));
+  await night(range(60), { workerData: 3, solve: failFrom(20), journal: { allowShrink: true } });
+  expect((await night(range(60), { workerData: 3, solve: failFrom(20) })).error).toBeUndefined();
+});
+
 it('does not count repeated ids that are skipped', async () => {
   const { night } = nightly({ journal: { duplicateIds: 'skip' } });
   await night(range(60));

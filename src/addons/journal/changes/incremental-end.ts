@@ -43,7 +43,9 @@ export function* forgetAbsentTasks(run: JournalRun): Steps {
         'allowShrink (--allow-shrink) for one run',
     );
   }
-  journal.noteInJob({ resultCount: count.tasks, rowCount: count.rows });
+  // Failed rows are still in the input. If they lowered the count, the next run could lose a third of the rest too.
+  const keptCount = hasShrunk ? 0 : Math.min(lastCount, count.rows + count.failedRows);
+  journal.noteInJob({ resultCount: count.tasks, rowCount: Math.max(count.rows, keptCount) });
   const absent = [...earlier.seqs(AWAITED)];
   yield* run.forgetInSteps(absent);
   settings.onForget?.(absent.length + (dependencies?.forgottenIds.size ?? 0));

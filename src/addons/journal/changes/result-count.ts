@@ -15,6 +15,8 @@ type Batches = readonly unknown[][];
 export class ResultCount {
   tasks = 0;
   rows = 0;
+  /** The rows of the tasks that have failed instead. */
+  failedRows = 0;
   /** The rows of each batch that is being executed. */
   private readonly running = new WeakMap<TaskKey, number>();
   private readonly isIncremental: boolean;
@@ -48,7 +50,9 @@ export class ResultCount {
   store(outcomes: readonly NewOutcome[]): number | undefined {
     const rowsBefore = this.rows;
     for (const { key, texts } of outcomes) {
-      if (texts.failure === undefined) this.add(this.running.get(key) ?? 1);
+      const rows = this.running.get(key) ?? 1;
+      if (texts.failure === undefined) this.add(rows);
+      else this.failedRows += rows;
     }
     // Each incremental run has the whole input. Any other may have a new one, which adds to the earlier ones.
     if (this.isIncremental) return this.rows > this.storedRows ? this.rows : undefined;

@@ -120,7 +120,7 @@ interface JobVersion {
   readonly resultCount?: number | undefined;
   /**
    * The same with a batch as its rows, if that is known. Until a run is complete, it is the most that one has reached.
-   * A run without `incremental` adds its new rows.
+   * A run without `incremental` adds its new rows. Failed rows lower it only with `allowShrink`.
    */
   readonly rowCount?: number | undefined;
   /** The latest run was not incremental, so it may have added results without counting them. */
