@@ -1,4 +1,4 @@
-import { mkdir, readdir, readFile, rename, rm, writeFile } from 'node:fs/promises';
+import { mkdir, readdir, readFile, rename, rm, stat, writeFile } from 'node:fs/promises';
 import { join } from 'node:path';
 import { type WorkerOf, workerPool } from 'rearguard';
 import { fileJournal } from 'rearguard/journal';
@@ -31,8 +31,9 @@ for await (const { name, bytes } of built$) {
   const path = join('output', `${name}.gz`);
   const old = await readFile(path).catch(() => undefined);
   if (old?.equals(bytes)) continue;
-  // With a rename, a crash or a full disk cannot leave half an output.
-  await writeFile(`${path}.partial`, bytes, { flush: true });
+  // With a rename, a crash or a full disk cannot leave half an output. With the old mode, a private one stays private.
+  const mode = old && (await stat(path)).mode;
+  await writeFile(`${path}.partial`, bytes, { flush: true, mode });
   await rename(`${path}.partial`, path);
   written++;
 }

@@ -1,5 +1,5 @@
 // The recipe "Rebuild only the changed files", run as a program.
-import { mkdirSync, readdirSync, readFileSync, rmSync, statSync, writeFileSync } from 'node:fs';
+import { chmodSync, mkdirSync, readdirSync, readFileSync, rmSync, statSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { gunzipSync } from 'node:zlib';
 import { expect, test } from 'vitest';
@@ -57,6 +57,14 @@ test('names a file that fails, keeps its old output, and builds the others', asy
   writeFileSync(input('b.json'), '8');
   expect(await run()).toEqual(written(1));
   expect(outputs()).toEqual({ 'a.json': '1', 'b.json': '8', 'c.json': '9' });
+});
+
+test('keeps a private output private', async () => {
+  const { input, output, run } = await builtFolder();
+  chmodSync(output('a.json.gz'), 0o600);
+  writeFileSync(input('a.json'), '9');
+  expect(await run()).toEqual(written(1));
+  expect(statSync(output('a.json.gz')).mode & 0o777).toBe(0o600);
 });
 
 test('fails on an empty input, and removes no output', async () => {
