@@ -109,10 +109,10 @@ export class Heap<V> {
     if (this.values[at] === value) this.down(at, value);
   }
 
-  /** Removes all values and returns them in no particular order. */
+  /** Removes all values and returns them in order. */
   clear(): V[] {
     this.size = 0;
-    const all = this.values.splice(0);
+    const all = this.values.splice(0).sort((a, b) => (this.before(a, b) ? -1 : 1));
     for (const value of all) this.moved(value, -1);
     return all;
   }
