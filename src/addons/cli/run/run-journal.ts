@@ -5,7 +5,7 @@ import { createHash } from 'node:crypto';
 import { setImmediate as nextTurn } from 'node:timers/promises';
 import { isAppending, statOf } from '../../../base/platform/node/file-status.js';
 import type { Journal } from '../../../options/types.js';
-import type { Task, WorkerId } from '../../../task.js';
+import type { FailedAttempt, Task, WorkerId } from '../../../task.js';
 import { createJournal } from '../../journal/file-journal.js';
 import { JournalError } from '../../journal/journal-error.js';
 import type { CommandSettings } from '../../journal/settings.js';
@@ -14,7 +14,7 @@ import { storageError } from '../../journal/storage/errors.js';
 import { checkWritable, realPath } from '../../journal/storage/paths.js';
 import { JournalReader } from '../../journal/storage/reader.js';
 import type { ResultSink, SinkEvents, Source, StreamMiddleware } from '../../pool-api.js';
-import { OrderedSink } from '../../pool-api.js';
+import { OrderedSink, WrappingSink } from '../../pool-api.js';
 import type { ReportOptions } from '../../report/report.js';
 import { count, number } from '../../terminal/format.js';
 import { UsageError } from '../flags.js';
@@ -181,11 +181,11 @@ function printingSink(
 ): ResultSink {
   let sink = inner;
   if (output !== undefined) {
-    sink = groupByTask(sink, events);
+    sink = new GroupingSink(sink, events);
     // Failures wait for their turn too, as they do in `inner` for any stream with `deadLetters`.
     const ordersFailures = true;
-    // Results now pass through `OrderedSink`, `groupByTask` and `inner`, in that order. The last of these
-    // orders results too, but `groupByTask` reports all that it collects as consumed. Ordering ahead of `groupByTask`
+    // Results now pass through `OrderedSink`, `GroupingSink` and `inner`, in that order. The last of these
+    // orders results too, but `GroupingSink` reports all that it collects as consumed. Ordering ahead of `GroupingSink`
     // keeps the results that wait for their turn counted against the result capacity.
     if (ordered) sink = new OrderedSink(sink, events, ordersFailures);
   }
@@ -205,46 +205,53 @@ function printingSink(
  * Emits the streamed results of a task together when it succeeds, and none if it fails, which matches how a journal
  * replays them. Buffered results count as consumed, or backpressure would keep the task from finishing.
  */
-function groupByTask(inner: ResultSink, events: SinkEvents): ResultSink {
+class GroupingSink extends WrappingSink implements ResultSink {
   /** The results that each unfinished task has streamed so far: its _parts_. */
-  const streamed = new Map<Task, { readonly worker: WorkerId; readonly values: unknown[] }>();
-  return {
-    timed: inner.timed,
-    finish: (done) => inner.finish(done),
-    mute: (reason, keepsEarlier) => inner.mute(reason, keepsEarlier),
-    drop: (values, reason) => inner.drop?.(values, reason),
-    stopWaiting: (reason) => inner.stopWaiting?.(reason),
-    // A running task has streamed more results. They are held back until the task succeeds.
-    parts(worker, task, values) {
-      // A replayed task, which has no worker, has succeeded. Its next segment comes only once this one is printed.
-      if (worker === 0) return inner.parts(worker, task, values);
-      const parts = streamed.getOrInsert(task, { worker, values: [] });
-      for (const value of values) parts.values.push(value);
-      events.consumed(values.length);
-    },
-    // A streaming task has succeeded, so its parts are passed on.
-    ended(task, runTime) {
-      const parts = streamed.get(task);
-      streamed.delete(task);
-      if (parts) {
-        // While the parts were collected, they were reported as consumed, so that the task could go on. Now they
-        // must count against the result buffer again, to restore backpressure.
-        events.rebuffered?.(parts.values.length);
-        inner.parts(parts.worker, task, parts.values);
-      }
-      inner.ended(task, runTime);
-    },
-    // These tasks have returned one result each, so there is nothing to group.
-    deliver: (worker, tasks, values, times) => inner.deliver(worker, tasks, values, times),
-    fail(task, last, attach) {
-      streamed.delete(task);
-      inner.fail(task, last, attach);
-    },
-    cancel(tasks, reason) {
-      for (const task of tasks) streamed.delete(task);
-      inner.cancel(tasks, reason);
-    },
-  };
+  private readonly streamed = new Map<Task, { readonly worker: WorkerId; readonly values: unknown[] }>();
+
+  /** A running task has streamed more results. They are held back until the task succeeds. */
+  parts(worker: WorkerId, task: Task, values: readonly unknown[]): void {
+    // A replayed task, which has no worker, has succeeded. Its next segment comes only once this one is printed.
+    if (worker === 0) {
+      this.inner.parts(worker, task, values);
+      return;
+    }
+    const parts = this.streamed.getOrInsert(task, { worker, values: [] });
+    for (const value of values) parts.values.push(value);
+    this.events.consumed(values.length);
+  }
+
+  /** A streaming task has succeeded, so its parts are passed on. */
+  ended(task: Task, runTime?: number): void {
+    const parts = this.streamed.get(task);
+    this.streamed.delete(task);
+    if (parts) {
+      // While the parts were collected, they were reported as consumed, so that the task could go on. Now they
+      // must count against the result buffer again, to restore backpressure.
+      this.events.rebuffered?.(parts.values.length);
+      this.inner.parts(parts.worker, task, parts.values);
+    }
+    this.inner.ended(task, runTime);
+  }
+
+  /** These tasks have returned one result each, so there is nothing to group. */
+  deliver(...args: Parameters<ResultSink['deliver']>): void {
+    this.inner.deliver(...args);
+  }
+
+  fail(task: Task, last: FailedAttempt, attach?: Parameters<ResultSink['fail']>[2]): void {
+    this.streamed.delete(task);
+    this.inner.fail(task, last, attach);
+  }
+
+  cancel(tasks: readonly Task[], reason: unknown): void {
+    for (const task of tasks) this.streamed.delete(task);
+    this.inner.cancel(tasks, reason);
+  }
+
+  mute(reason: unknown, keepsEarlier?: boolean): void {
+    this.inner.mute(reason, keepsEarlier);
+  }
 }
 
 /** Counts the stored outcomes. It does not verify the rows, because the run does that. */
