@@ -6,6 +6,7 @@ import { setImmediate as nextTurn } from 'node:timers/promises';
 import { isAppending, statOf } from '../../../base/platform/node/file-status.js';
 import type { Journal } from '../../../options/types.js';
 import type { FailedAttempt, Task, WorkerId } from '../../../task.js';
+import { addCounts } from '../../../utils/add-counts.js';
 import { createJournal } from '../../journal/file-journal.js';
 import { JournalError } from '../../journal/journal-error.js';
 import type { CommandSettings } from '../../journal/settings.js';
@@ -260,9 +261,8 @@ async function countOutcomes(path: string): Promise<PreviousCounts> {
   try {
     journal = new JournalReader(path, realPath(path));
     const total = { done: 0, failed: 0 };
-    for (const { done, failed } of journal.counts()) {
-      total.done += done;
-      total.failed += failed;
+    for (const counts of journal.counts()) {
+      addCounts(total, counts);
       // The counts come in portions, so that a large journal does not block the event loop.
       await nextTurn();
     }
