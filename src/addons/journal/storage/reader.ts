@@ -1,3 +1,4 @@
+import { identity } from 'rxjs';
 import { statOf } from '../../../base/platform/node/file-status.js';
 import { JournalError } from '../journal-error.js';
 import { type Columns, Database } from './connection.js';
@@ -145,8 +146,8 @@ export class JournalReader {
   }
 
   /** Iterates over the outcomes that exist now, or those in a range of `seq`, in the order in which they were stored. */
-  outcomes(first?: number, last?: number): Generator<OutcomeRow, undefined> {
-    return flatten(this.scan('outcomes', toOutcome, 'TRUE', first, last));
+  outcomes(first?: number, last?: number): IteratorObject<OutcomeRow, undefined> {
+    return this.scan('outcomes', toOutcome, 'TRUE', first, last).flatMap(identity);
   }
 
   /** Iterates over the child tasks that exist now and have no outcome, in pages that may be empty. */
@@ -269,8 +270,4 @@ export function toOutcome(columns: Columns): OutcomeRow {
     results,
     failure,
   } as OutcomeRow;
-}
-
-function* flatten<Row>(pages: Iterable<Row[]>): Generator<Row, undefined> {
-  for (const page of pages) yield* page;
 }
