@@ -1,6 +1,7 @@
 // What a run knows of each outcome of earlier runs: one byte of flags. All counts are derived from these.
 
 import type { ResumeCounts } from '../pool-api.js';
+import { numbersIn } from './output/number-set.js';
 
 export const FAILED = 1;
 /** It counts as skipped. It does so from the start, or the tasks still ahead would be taken for remaining work. */
@@ -83,9 +84,7 @@ export class EarlierOutcomes {
     }
   }
 
-  *seqs(wanted: number): Generator<number> {
-    for (const [first, last] of this.ranges(wanted)) {
-      for (let seq = first; seq <= last; seq++) yield seq;
-    }
+  seqs(wanted: number): Generator<number> {
+    return numbersIn(this.ranges(wanted));
   }
 }

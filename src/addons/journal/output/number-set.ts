@@ -47,10 +47,8 @@ export class NumberSet implements Iterable<number> {
     return ranges;
   }
 
-  *[Symbol.iterator](): Iterator<number> {
-    for (const [first, last] of this.ranges()) {
-      for (let number = first; number <= last; number++) yield number;
-    }
+  [Symbol.iterator](): Iterator<number> {
+    return numbersIn(this.ranges());
   }
 
   /**
@@ -73,5 +71,12 @@ export class NumberSet implements Iterable<number> {
       else this.pages.delete(page);
       start = end;
     }
+  }
+}
+
+/** Yields each number of some ranges, which include both of their ends. */
+export function* numbersIn(ranges: Iterable<readonly [first: number, last: number]>): Generator<number> {
+  for (const [first, last] of ranges) {
+    for (let number = first; number <= last; number++) yield number;
   }
 }
