@@ -52,9 +52,11 @@ export class TerminalOutput {
   constructor(when: 'auto' | 'always' | 'never' = 'auto', file?: IncrementalFile) {
     const { stdout, stderr } = this;
     this.showsProgress = when === 'always' || (when === 'auto' && stderr.isTTY);
-    // A file gets the results unchanged. Otherwise stdout may be a terminal, where `resultWriter` escapes control
+    const write = this.writer(stdout);
+    const print: WriteText = (text, written) => write(printable(text, stdout), written);
+    // A file gets the results unchanged. Otherwise stdout may be a terminal, where `print` escapes control
     // characters, and prints above the progress display.
-    this.results = new TextOutput(stdout, file ? checkedWriter(stdout, file) : this.resultWriter(stdout));
+    this.results = new TextOutput(stdout, file ? checkedWriter(stdout, file) : print);
     this.messages = new TextOutput(stderr, this.writer(stderr));
     // If stderr fails, there is nowhere to report it, and the run goes on. But if its reader had stalled, Node 26
     // leaves `writableNeedDrain` set, so the run and the pipe of each new worker would wait for `drain` forever.
@@ -94,11 +96,6 @@ export class TerminalOutput {
     this.restoreOutput();
     this.progress?.end();
     this.progress = undefined;
-  }
-
-  private resultWriter(stream: NodeJS.WriteStream): WriteText {
-    const write = this.writer(stream);
-    return (text, written) => write(printable(text, stream), written);
   }
 
   /** Returns a writer that prints above the progress display while there is one, if the stream is a terminal. */
