@@ -21,7 +21,7 @@ export function openQueue(
   codec: object,
   mustExist: boolean,
 ): OpenQueue {
-  const connection = connectionOptions(servers, login, process.env);
+  const connection = connectionOptions(servers, login);
   const store = new QueueStore({ connection, name, replicas, codec }, mustExist);
   return { ...queueOn(store), store };
 }
@@ -31,7 +31,7 @@ export function openQueue(
  *
  * @throws UsageError: an address is empty, or the credentials cannot be read or parsed.
  */
-export function connectionOptions(list: string, flags: ConnectionFlags, env: NodeJS.ProcessEnv): ConnectionOptions {
+export function connectionOptions(list: string, flags: ConnectionFlags): ConnectionOptions {
   const {
     creds,
     user,
@@ -54,7 +54,7 @@ export function connectionOptions(list: string, flags: ConnectionFlags, env: Nod
   return {
     servers,
     ...(creds && { authenticator: renewingAuthenticator(creds) }),
-    ...(user && { user, pass: env.NATS_PASSWORD ?? '' }),
+    ...(user && { user, pass: process.env.NATS_PASSWORD ?? '' }),
     ...(inboxPrefix && { inboxPrefix }),
     ...(Object.keys(tls).length > 0 && { tls }),
   };

@@ -76,7 +76,7 @@ export function queueOfRun(
 export async function serveCallers({ servers, name, login, replicas }: NatsAddress, args: RunArguments): Promise<void> {
   checkWorkerFile(args.worker);
   const workerData = readWorkerData(args['worker-data']);
-  const connection = connectionOptions(servers, login, process.env);
+  const connection = connectionOptions(servers, login);
   // These two are options of a stream, not of a pool.
   const { ordered: _ordered, maxFailuresInARow: _limit, ...poolOptions } = args.options;
   const terminal = new TerminalOutput(args.progress);
