@@ -76,7 +76,7 @@ function* recount(
 ): Generator<undefined, StoredCounts> {
   if (!hasUncountedResults && (rowCount !== undefined || resultCount > 0)) return { resultCount, rowCount };
   let stored = 0;
-  for (const { done } of journal.isNew ? [] : journal.counts()) {
+  for (const { done } of journal.counts()) {
     stored += done;
     yield;
   }
