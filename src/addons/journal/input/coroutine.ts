@@ -109,7 +109,7 @@ export class Coroutine {
     try {
       const pause = this.steps.next().value;
       // If the step has put the coroutine to sleep or stopped it, that state stays.
-      if (this.is('running')) this.state = pause === 'wait for consumer' ? { name: 'congested' } : { name: 'waiting' };
+      if (this.is('running')) this.state = { name: pause === 'wait for consumer' ? 'congested' : 'waiting' };
       return pause;
     } catch (error) {
       this.onError(error);

@@ -125,7 +125,7 @@ export class SchedulerReader implements SourceSink<unknown> {
   end(): void {
     // An earlier pool of the pipe may have been stopped instead of this one.
     const isStopped = this.options?.stage?.isStopping || this.scheduler?.upstream?.hasUnreadInput;
-    this.input = isStopped ? { name: 'interrupted' } : { name: 'complete' };
+    this.input = { name: isStopped ? 'interrupted' : 'complete' };
     this.onChange();
   }
 
