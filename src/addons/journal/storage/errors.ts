@@ -8,9 +8,10 @@ import { resultCode, SQLITE_CORRUPT, SQLITE_FULL, SQLITE_NOTADB } from './connec
 export function storageError(path: string, action: 'opened' | 'read' | 'written', cause: unknown): Error {
   if (cause instanceof RearguardError) return cause;
   const { message } = cause as Error;
-  if (resultCode(cause) === SQLITE_NOTADB) return notAJournal(path);
-  if (resultCode(cause) === SQLITE_CORRUPT) return corrupt(path, message);
-  const advice = resultCode(cause) === SQLITE_FULL ? FREE_SPACE : '';
+  const code = resultCode(cause);
+  if (code === SQLITE_NOTADB) return notAJournal(path);
+  if (code === SQLITE_CORRUPT) return corrupt(path, message);
+  const advice = code === SQLITE_FULL ? FREE_SPACE : '';
   return new JournalError(path, `the journal ${path} cannot be ${action}: ${message}${advice}`, { cause });
 }
 
