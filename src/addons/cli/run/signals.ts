@@ -1,5 +1,6 @@
 // How `rearguard run` responds to signals: it drains its pool, or suspends its workers.
 
+import { noop } from 'rxjs';
 import { lagCompensatedClock } from '../../../base/platform/clocks.js';
 import { ERASE_BELOW, liveDisplays } from '../../../base/platform/node/live-display.js';
 import { PoolClosedError } from '../../../errors.js';
@@ -33,7 +34,7 @@ function suspendWithWorkers(pool: { readonly status: PoolStatus }, screen: NodeJ
     if (liveDisplays().size > 0) screen.write(ERASE_BELOW);
     // The clock detects a pause by how late its timers fire. This 1 ms timer has no work to do: it only makes the clock
     // measure the coming pause, and exclude it from timeouts.
-    lagCompensatedClock.schedule(() => undefined, 1);
+    lagCompensatedClock.schedule(noop, 1);
     // `once` has removed this listener, so the signal now suspends the command. The call returns when it is continued.
     process.kill(process.pid, 'SIGTSTP');
     // Listen for the next Ctrl-Z.
