@@ -1,6 +1,8 @@
 // Opens and reads iterators that come from user code, and checks that they follow the protocol.
 
 import { describeType } from './describe.js';
+import { isObject } from './is-object.js';
+import { hasMethod } from './properties.js';
 
 /**
  * Checks what `next()` of an iterator returned, as `for … of` does.
@@ -8,7 +10,7 @@ import { describeType } from './describe.js';
  * @throws TypeError: it is not an object, so the iterator would never report that it is done
  */
 export function stepOf<T>(returned: IteratorResult<T>): IteratorResult<T> {
-  if ((typeof returned === 'object' && returned !== null) || typeof returned === 'function') return returned;
+  if (isObject(returned) || typeof returned === 'function') return returned;
   throw new TypeError(
     `next() of an iterator must return an object { done, value }: it returned ${describeType(returned)}`,
   );
@@ -29,7 +31,7 @@ export async function readStep<T>(iterator: Iterator<T> | AsyncIterator<T>): Pro
  * @throws TypeError: it has no `next` method
  */
 export function iteratorFrom<I extends { next(): unknown }>(returned: I): I {
-  if (typeof (returned as Partial<I> | null | undefined)?.next === 'function') return returned;
+  if (hasMethod(returned, 'next')) return returned;
   throw new TypeError(`an iterable must return an iterator, with a next method: it returned ${describeType(returned)}`);
 }
 

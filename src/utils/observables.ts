@@ -1,6 +1,7 @@
 // Recognizes the Observables of any library, and subscribes to them.
 
 import type { Observable } from 'rxjs';
+import { isObject } from './is-object.js';
 
 /** Ends a subscription, in the forms that libraries use: an object or a function. */
 export type Teardown = { unsubscribe(): void; readonly closed?: boolean } | (() => void);
@@ -26,7 +27,7 @@ interface ObservableCandidate {
  * name, so `lift` is looked up on the prototype. A value that throws when it is examined is no Observable.
  */
 export function isRxObservable(value: unknown): value is Observable<unknown> {
-  if (typeof value !== 'object' || value === null) return false;
+  if (!isObject(value)) return false;
   try {
     const inheritsLift = typeof Object.getPrototypeOf(value)?.lift === 'function';
     return inheritsLift && typeof (value as ObservableCandidate).subscribe === 'function';

@@ -1,8 +1,8 @@
 // Reads the properties of objects that come from user code, another library or another realm.
 
 /** Whether an object has a function under this name. Throws if reading it throws. */
-export function hasMethod(value: object, method: string | symbol): boolean {
-  return typeof Reflect.get(value, method) === 'function';
+export function hasMethod(value: unknown, method: string | symbol): boolean {
+  return typeof (value as Record<string | symbol, unknown> | null | undefined)?.[method] === 'function';
 }
 
 /** Whether a value can be awaited. Throws if reading its `then` throws. */

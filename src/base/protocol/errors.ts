@@ -12,6 +12,7 @@ import { snapshot } from '#codec';
 import { defineProperty } from '../../errors.js';
 import { classNameOf, describeObject, escapeControls, isError } from '../../utils/describe.js';
 import { isObject } from '../../utils/is-object.js';
+import { hasMethod } from '../../utils/properties.js';
 import { thrownInOrder } from '../../utils/suppressed-errors.js';
 import { isDuration } from '../../utils/timers.js';
 import { tryOr } from '../../utils/try-or.js';
@@ -362,7 +363,7 @@ function reduceObject(object: object, depth: number, visit: (value: unknown, dep
   return members.length > 0 ? Object.fromEntries(members) : notCopied;
 }
 
-const isEmitter = (value: unknown): boolean => typeof Object(value).on === 'function';
+const isEmitter = (value: unknown): boolean => hasMethod(value, 'on');
 
 const marker = (what: string): string => `[not copied: ${what}]`;
 

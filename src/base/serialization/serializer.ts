@@ -1,6 +1,6 @@
 // The interface of a custom serializer, and the functions that apply one if it is given.
 
-import { isThenable } from '../../utils/properties.js';
+import { hasMethod, isThenable } from '../../utils/properties.js';
 
 /**
  * Converts values on their way between threads, for example to preserve instances of your classes. A `Packr` from
@@ -26,7 +26,7 @@ export const decodeWith = (serializer: Serializer | undefined, data: unknown): u
   serializer && data !== undefined ? assertNotPromise(serializer.decode(data)) : data;
 
 export const isSerializer = (given: unknown): given is Serializer =>
-  typeof Object(given).encode === 'function' && typeof Object(given).decode === 'function';
+  hasMethod(given, 'encode') && hasMethod(given, 'decode');
 
 /** A promise would be mistaken for the value, and its unhandled rejection would crash the process. */
 export function assertNotPromise<T>(value: T, option = 'serializer'): T {

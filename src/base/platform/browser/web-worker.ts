@@ -3,6 +3,7 @@
 
 import { DEVELOPMENT } from '#development';
 import type { LeaseId } from '../../../task.js';
+import { hasMethod } from '../../../utils/properties.js';
 import { clearInterval, clearTimeout, queueMicrotask, setInterval, setTimeout } from '../../../utils/timers.js';
 import { decodeError } from '../../protocol/errors.js';
 import { noticeOf, POOL_HELLO } from '../../protocol/handshake.js';
@@ -122,7 +123,7 @@ function createWorker(source: ThreadSpec, name: string): WebWorker {
   // Spreading the URL copies only the `type` that the bundler plugin may have set on it.
   if (source.kind === 'url') return new Worker(source.url, { type: 'module', ...(source.url as UrlOfBundle), name });
   const worker = source.create() as WebWorker | undefined;
-  if (typeof worker?.postMessage !== 'function' || typeof worker.terminate !== 'function') {
+  if (!hasMethod(worker, 'postMessage') || !hasMethod(worker, 'terminate')) {
     terminateStrayWorker(worker);
     throw new TypeError('the worker factory must return a Worker');
   }
