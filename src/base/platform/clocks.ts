@@ -10,6 +10,7 @@ import {
   type Unsubscribable,
 } from 'rxjs';
 import { afterPendingEvents, background, captureContext, now, sharedSlice } from '#platform';
+import { clamp } from '../../utils/numbers.js';
 import type { EventLoop } from '../../utils/time-slice.js';
 import { clearTimeout, setTimeout } from '../../utils/timers.js';
 import { isInFakeAsync, outsideZone } from '../../utils/zones.js';
@@ -176,7 +177,7 @@ export class LagCompensatedClock implements SchedulerLike {
   /** Waits for `delay` one period at a time, so that a stall uses up at most one period of it. */
   private start(work: () => void, delay: number): Subscription {
     const subscription = new Subscription();
-    const period = Math.min(MAX_PERIOD_MS, Math.max(MIN_PERIOD_MS, delay / PERIODS));
+    const period = clamp(delay / PERIODS, MIN_PERIOD_MS, MAX_PERIOD_MS);
     let left = Math.max(0, delay);
     let timer: Subscription | undefined;
     const expire = (): void => {

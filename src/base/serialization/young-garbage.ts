@@ -4,12 +4,14 @@
 // then starts a full collection every 20 to 40 MB. Garbage beside them brings on the cheap young collections, which free
 // the buffers first. This rests on V8's heuristics: delete it once `npm run bench -- jobs --loads buffers` does not gain.
 
+import { MIB } from '../../utils/numbers.js';
+
 /** Bytes of garbage for each byte of a buffer. */
 const RATIO = 1 / 4;
 /** No gain was measured below this size. */
 const MIN_BYTES = 4096;
 /** A larger buffer needs no more garbage than one of this size. */
-const MAX_BYTES = 2 ** 20;
+const MAX_BYTES = MIB;
 const ARRAY_LENGTH = 1024;
 const ELEMENT_BYTES = 8;
 

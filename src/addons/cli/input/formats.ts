@@ -3,6 +3,7 @@
 import { Buffer } from 'node:buffer';
 import { pipeline, type Readable } from 'node:stream';
 import { noop } from 'rxjs';
+import { MIB } from '../../../utils/numbers.js';
 import { tryOr } from '../../../utils/try-or.js';
 import {
   asNonNegativeInteger,
@@ -30,7 +31,7 @@ import { parseSecretJson } from './parse-task.js';
 
 export const GZIP: RegExp = /\.gz$/i;
 /** A longer line is refused before it fills the memory. That of a `.json` file may be a whole array, and twice as long. */
-const MAX_LINE_BYTES = 128 * 2 ** 20;
+const MAX_LINE_BYTES = 128 * MIB;
 /** In UTF-16 of the other byte order, a byte order mark and a line feed become these, which are not characters. */
 const SWAPPED = /^\ufffe|\u0a00/;
 /** A JSON array is parsed at once, and its values take several times the memory of its text. */

@@ -6,6 +6,7 @@ import { Socket } from 'node:net';
 import type { Readable } from 'node:stream';
 import { setImmediate as nextTurn } from 'node:timers/promises';
 import { statOf } from '../../../base/platform/node/file-status.js';
+import { MIB } from '../../../utils/numbers.js';
 import { UsageError } from '../flags.js';
 
 /** The conventional file name for standard input. */
@@ -109,7 +110,7 @@ export async function* readLines(stream: AsyncIterable<Buffer>, endsAtCr: boolea
     const end = Math.max(chunk.lastIndexOf(LINE_FEED), endsAtCr ? chunk.lastIndexOf(CARRIAGE_RETURN, -2) : -1);
     const room = Math.max(maxBytes - pendingBytes, 0);
     if (chunk.length > room && !chunk.subarray(0, room + 1).some(isBreak)) {
-      const problem = `the line is too long: the limit is ${Math.round(maxBytes / 2 ** 20)} MiB`;
+      const problem = `the line is too long: the limit is ${Math.round(maxBytes / MIB)} MiB`;
       throw new FormatError(
         `${problem}. Give each task a line, and pass large data by the name of its file`,
         count + 1,

@@ -3,6 +3,7 @@
 
 import { createHash } from 'node:crypto';
 import fs, { type BigIntStats } from 'node:fs';
+import { MIB } from '../../../utils/numbers.js';
 import { tryOr } from '../../../utils/try-or.js';
 import { chunksOf } from './lock-safe-read.js';
 
@@ -34,7 +35,7 @@ export const UNKNOWN = 'unknown';
 export const TOO_NEW = '?';
 
 /** Hashing a larger file could time a task out, so its state stands for its content. */
-const MAX_HASHED_BYTES = 256 * 2 ** 20;
+const MAX_HASHED_BYTES = 256 * MIB;
 /** FAT, the coarsest file system, stores times in these steps. A newer file could change again and keep its state. */
 const TICK_MS = 2000;
 const STATUS_OPTIONS = { bigint: true, throwIfNoEntry: false } as const;

@@ -3,6 +3,7 @@
 // it is read through that descriptor, which stays open and keeps its position.
 
 import fs, { type BigIntStats } from 'node:fs';
+import { MIB } from '../../../utils/numbers.js';
 import { tryOr } from '../../../utils/try-or.js';
 
 // In a worker, these are taken before they are wrapped.
@@ -62,7 +63,7 @@ function readChunk(path: string, status: BigIntStats, position: number): Buffer 
 }
 
 function readAt(descriptor: number, position: number): Buffer {
-  chunk ??= Buffer.allocUnsafe(2 ** 20);
+  chunk ??= Buffer.allocUnsafe(MIB);
   return chunk.subarray(0, readSync(descriptor, chunk, { position }));
 }
 

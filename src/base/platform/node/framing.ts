@@ -1,6 +1,7 @@
 // The format of the messages on the pipes between a pool and a worker process.
 
 import { Buffer } from 'node:buffer';
+import { MIB } from '../../../utils/numbers.js';
 import { loadV8 } from './runtime.js';
 
 /** The header of a message is 4 bytes for the length of the body, and 1 byte for its encoding. */
@@ -20,7 +21,7 @@ export function toBytes(message: unknown): Buffer {
 }
 
 /** A reassembly buffer up to this size is reused, to reduce garbage collection. */
-const KEPT_BYTES = 2 ** 20;
+const KEPT_BYTES = MIB;
 
 /** Reassembles messages from a stream of chunks. */
 export class MessageReader {

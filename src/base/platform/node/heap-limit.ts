@@ -4,8 +4,9 @@
 // it exceeds the real one (`watchHeap`). Node answers these polls even during a synchronous task.
 
 import type { Worker } from 'node:worker_threads';
+import { MIB } from '../../../utils/numbers.js';
 import { clearInterval, setInterval } from '../../../utils/timers.js';
-import { loadV8, MIB } from './runtime.js';
+import { loadV8 } from './runtime.js';
 import { warnOnce } from './warnings.js';
 
 /** Interval between heap measurements of a busy worker, in ms. */

@@ -7,8 +7,6 @@ import { tryOr } from '../../../utils/try-or.js';
 import { outsideZone } from '../../../utils/zones.js';
 import type { CompileRecord, MakeRecord } from '../../serialization/value-reader.js';
 
-export const MIB: number = 2 ** 20;
-
 /** False in Bun and Deno, which imitate Node. */
 export const isNode = (): boolean => !process.versions.bun && !process.versions.deno;
 

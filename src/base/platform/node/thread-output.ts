@@ -7,11 +7,12 @@
 import { Buffer } from 'node:buffer';
 import { Writable } from 'node:stream';
 import { isMainThread, type Worker } from 'node:worker_threads';
+import { MIB } from '../../../utils/numbers.js';
 import { setTimeout } from '../../../utils/timers.js';
 import type { Envelope, Output } from '../../protocol/handshake.js';
 import { fillCell, newSharedCell, OUTPUT_SENT } from './marks.js';
 import type { ReadableInternals } from './node-internals.js';
-import { isNode, MIB } from './runtime.js';
+import { isNode } from './runtime.js';
 
 /** A thread waits for the main thread each time it has written this much, so a slow reader cannot fill the memory. */
 const WINDOW_BYTES = MIB;

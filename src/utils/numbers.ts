@@ -1,0 +1,7 @@
+// Small pieces of arithmetic that many layers need.
+
+/** The bytes in a mebibyte. */
+export const MIB: number = 2 ** 20;
+
+/** Returns the nearest number from `min` to `max`. If `min` is the larger, `max` wins. */
+export const clamp = (value: number, min: number, max: number): number => Math.min(Math.max(value, min), max);
