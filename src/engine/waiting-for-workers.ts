@@ -11,6 +11,7 @@ import {
   interval,
   map,
   merge,
+  noop,
   of,
   Subject,
   startWith,
@@ -98,7 +99,7 @@ export class WaitingForWorkers {
         });
     });
     // Calling `pool.waitUntilReady()` without awaiting it must not cause an unhandled rejection.
-    promise.catch(() => undefined);
+    promise.catch(noop);
     this.pending = promise;
     // `changed` keeps the process alive for the promise, and makes `decided$` check if the workers are already ready.
     engine.changed();

@@ -2,6 +2,7 @@
 // the call returns, and goes on without it.
 
 import type { SchedulerLike, Subscription } from 'rxjs';
+import { noop } from 'rxjs';
 import type { WorkerId } from '../../../task.js';
 import type { ThreadEnding } from '../types.js';
 import { warnOnce } from './warnings.js';
@@ -40,7 +41,7 @@ export function lingeringThreads(
  */
 export class LingeringThreads {
   private readonly lingering = new Set<WorkerId>();
-  private changed: () => void = () => undefined;
+  private changed: () => void = noop;
   private canRelease: (worker: WorkerId) => boolean = () => this.count < this.max;
   /** Milliseconds that a stopped thread may remain in a native call before it is terminated. */
   private readonly timeout: number;
