@@ -5,7 +5,6 @@
 // `top` is the first free index of the reader's stack.
 
 import { defineProperty } from '../../errors.js';
-import { MIB } from '../../utils/numbers.js';
 import { countSharedOnce, WORD } from './byte-size.js';
 import { nativeBytes } from './estimate-bytes.js';
 import { objectTagOf } from './object-graph.js';
@@ -397,7 +396,7 @@ export class ValueReader {
 /** Number of objects with the same keys after which generating code for them pays off. */
 const COMPILE_AFTER = 100;
 /** The cache holds this many characters of keys. */
-const MAX_CACHED_LENGTH = MIB;
+const MAX_CACHED_LENGTH = 2 ** 20;
 /** A shape counts as at least this many characters, so at most 512 fit. */
 const MIN_SHAPE_LENGTH = 2048;
 /** Longer lists of keys gain nothing by `intern`. */

@@ -3,12 +3,11 @@
 
 import { DEVELOPMENT } from '#development';
 import type { LeaseId } from '../../../task.js';
-import { hasMethod } from '../../../utils/properties.js';
 import { clearInterval, clearTimeout, queueMicrotask, setInterval, setTimeout } from '../../../utils/timers.js';
 import { decodeError } from '../../protocol/errors.js';
 import { noticeOf, POOL_HELLO } from '../../protocol/handshake.js';
 import { isExposeMessage } from '../../threads-js/messages.js';
-import { terminateStrayWorker } from '../thread-start.js';
+import { isWorkerThread, terminateStrayWorker } from '../thread-start.js';
 import type { RawThread, ThreadEvents, ThreadOptions, ThreadSpec } from '../types.js';
 import { postMessage, warnOnce } from './messages.js';
 
@@ -123,7 +122,7 @@ function createWorker(source: ThreadSpec, name: string): WebWorker {
   // Spreading the URL copies only the `type` that the bundler plugin may have set on it.
   if (source.kind === 'url') return new Worker(source.url, { type: 'module', ...(source.url as UrlOfBundle), name });
   const worker = source.create() as WebWorker | undefined;
-  if (!hasMethod(worker, 'postMessage') || !hasMethod(worker, 'terminate')) {
+  if (!isWorkerThread(worker)) {
     terminateStrayWorker(worker);
     throw new TypeError('the worker factory must return a Worker');
   }
