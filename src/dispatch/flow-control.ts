@@ -20,6 +20,7 @@ import { discard } from '#codec';
 import type { PartsFrame } from '../base/protocol/frames.js';
 import { decodeWith } from '../base/serialization/serializer.js';
 import type { StreamingProgress, Task } from '../task.js';
+import { sumOf } from '../utils/numbers.js';
 import { failRunning } from './outcomes.js';
 import type { SpareWorkers } from './spare-workers.js';
 import type { DispatchState } from './state.js';
@@ -87,7 +88,7 @@ export class FlowControl {
    */
   onParts(worker: WorkerLeases, { runs, bytes }: PartsFrame): void {
     const { state } = this;
-    const bytesEach = bytes / runs.reduce((count, [, , values]) => count + values.length, 0);
+    const bytesEach = bytes / sumOf(runs, ([, , values]) => values.length);
     for (const [lease, from, values] of runs) {
       const task = worker.find(lease);
       if (!task) {

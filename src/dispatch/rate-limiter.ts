@@ -4,6 +4,7 @@ import type { OutcomesFrame } from '../base/protocol/frames.js';
 import type { Rate } from '../options/types.js';
 import type { LeaseId } from '../task.js';
 import { ArrayQueue } from '../utils/collections.js';
+import { sumOf } from '../utils/numbers.js';
 import type { DispatchState } from './state.js';
 import type { TaskStream } from './task-stream.js';
 import { revoke } from './work-stealing.js';
@@ -32,7 +33,7 @@ export class RateLimiter {
     if (!rate) return Infinity;
     // Forget the starts that have left the window. Attempts that were sent but have not started count as well.
     while (this.nextExpiry <= state.round.now) log.take();
-    const reserved = state.workers.all.reduce((sum, { unstarted }) => sum + unstarted.size, 0);
+    const reserved = sumOf(state.workers.all, ({ unstarted }) => unstarted.size);
     return Math.max(0, rate.limit - log.size - reserved);
   }
 

@@ -10,7 +10,7 @@ import {
   type Unsubscribable,
 } from 'rxjs';
 import { afterPendingEvents, background, captureContext, now, sharedSlice } from '#platform';
-import { clamp } from '../../utils/numbers.js';
+import { clamp, sumOf } from '../../utils/numbers.js';
 import type { EventLoop } from '../../utils/time-slice.js';
 import { clearTimeout, setTimeout } from '../../utils/timers.js';
 import { isInFakeAsync, outsideZone } from '../../utils/zones.js';
@@ -165,9 +165,7 @@ export class LagCompensatedClock implements SchedulerLike {
    * Milliseconds between `from` and `to` in which this thread was blocked, as far as the timers of this clock noticed.
    */
   blockedTime(from: number, to: number): number {
-    let ms = 0;
-    for (const stall of this.stalls) ms += Math.max(0, Math.min(to, stall.to) - Math.max(from, stall.from));
-    return ms;
+    return sumOf(this.stalls, (stall) => Math.max(0, Math.min(to, stall.to) - Math.max(from, stall.from)));
   }
 
   schedule<T>(work: Work<T>, delay?: number, state?: T): Subscription {

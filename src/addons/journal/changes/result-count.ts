@@ -1,6 +1,7 @@
 // Counts the results of an incremental job, so that a run can tell half an input from a whole one. Each run may form
 // other batches, so a batch counts as its rows.
 
+import { sumOf } from '../../../utils/numbers.js';
 import type { JournalReader } from '../storage/reader.js';
 import type { Meta, TaskKey } from '../storage/schema.js';
 import type { NewOutcome } from '../storage/writer.js';
@@ -67,7 +68,7 @@ export class ResultCount {
   }
 }
 
-const rowsOf = (batches: Batches): number => batches.reduce((sum, { length }) => sum + length, 0) || 1;
+const rowsOf = (batches: Batches): number => sumOf(batches, ({ length }) => length) || 1;
 
 /** Counts the stored outcomes, unless the stored counts cover them. */
 function* recount(
