@@ -3,7 +3,7 @@ import { statSync } from 'node:fs';
 import { join } from 'node:path';
 import { crc32 } from 'node:zlib';
 import { batch, pullFrom, saveWith, workerPool } from 'rearguard';
-import { fileJournal } from 'rearguard/journal';
+import { type FileJournalOptions, fileJournal } from 'rearguard/journal';
 import { inlineWorker } from 'rearguard/testing';
 import { identity, map, noop } from 'rxjs';
 import { describe, expect, it } from 'vitest';
@@ -119,6 +119,12 @@ it('does not count what an unfinished run has added to a complete one', async ()
   expect((await night(range(60, 200))).error).toBeUndefined();
 });
 
+interface NightOptions extends Partial<Pick<FileJournalOptions, 'incremental' | 'replay' | 'retryFailed'>> {
+  readonly first?: number;
+  readonly failsFrom?: number;
+  readonly breaksOff?: boolean;
+}
+
 describe.each<[string, (rows: unknown[]) => unknown]>([
   ['a batch', identity],
   ['a batch in an object', (rows) => ({ table: 'orders', rows })],
@@ -130,10 +136,10 @@ describe.each<[string, (rows: unknown[]) => unknown]>([
     function night(
       length: number,
       count: number,
-      { first = 0, failsFrom = Infinity, breaksOff = false, incremental = true, replay = 'results' } = {},
+      { first = 0, failsFrom = Infinity, breaksOff = false, ...options }: NightOptions = {},
     ) {
       const id = (task: unknown) => rowsIn(task)[0]?.id ?? '';
-      const journal = fileJournal(path, { id, incremental, replay: replay as 'none' | 'results' });
+      const journal = fileJournal(path, { id, incremental: true, replay: 'results', ...options });
       function* rows() {
         // With a date, a task is not stored as plain JSON.
         for (const id of range(length, first)) yield { id, day: new Date(0) };
@@ -191,6 +197,14 @@ describe.each<[string, (rows: unknown[]) => unknown]>([
     expect(await night(3_000, 1_500)).toHaveLength(2);
   });
 
+  it('only once, if a run without incremental retries it', async () => {
+    const { night } = batched();
+    await night(1_000, 1_000);
+    await night(1_000, 100, { failsFrom: 700 });
+    await night(1_000, 100, { incremental: false, retryFailed: true });
+    expect(await night(700, 100)).toHaveLength(7);
+  });
+
   it('only once, if unfinished runs have formed other batches', async () => {
     const { night } = batched();
     for (const count of [200, 170, 130]) await expect(night(1_000, count, { breaksOff: true })).rejects.toThrow('lost');
@@ -227,6 +241,14 @@ describe('allowShrink', () => {
     await night(range(60), { workerData: 1 });
     expect(await night(range(2), { workerData: 2, journal })).toMatchObject({ ran: [0, 1], error: undefined });
     expect([(await night(range(2), { workerData: 2 })).error, successes()]).toEqual([undefined, 2]);
+  });
+
+  it('lowers the count by any failed tasks', async () => {
+    warnings();
+    const { night } = nightly();
+    await night(range(100), { workerData: 1 });
+    await night(range(100), { workerData: 2, journal, solve: (task) => (Number(task) < 70 ? 'saved' : down()) });
+    expect((await night(range(60), { workerData: 2 })).error).toBeUndefined();
   });
 
   it('never accepts an empty input', async () => {

@@ -44,7 +44,7 @@ export function* forgetAbsentTasks(run: JournalRun): Steps {
     );
   }
   // Failed rows are still in the input. If they lowered the count, the next run could lose a third of the rest too.
-  const keptCount = hasShrunk ? 0 : Math.min(lastCount, count.rows + count.failedRows);
+  const keptCount = settings.allowShrink ? 0 : Math.min(lastCount, count.rows + count.failedRows);
   journal.noteInJob({ resultCount: count.tasks, rowCount: Math.max(count.rows, keptCount) });
   const absent = [...earlier.seqs(AWAITED)];
   yield* run.forgetInSteps(absent);

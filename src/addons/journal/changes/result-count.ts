@@ -2,6 +2,7 @@
 // other batches, so a batch counts as its rows.
 
 import { sumOf } from '../../../utils/numbers.js';
+import type { JournalSettings } from '../settings.js';
 import type { JournalReader } from '../storage/reader.js';
 import type { Meta, TaskKey } from '../storage/schema.js';
 import type { NewOutcome } from '../storage/writer.js';
@@ -20,21 +21,21 @@ export class ResultCount {
   failedRows = 0;
   /** The rows of each batch that is being executed. */
   private readonly running = new WeakMap<TaskKey, number>();
-  private readonly isIncremental: boolean;
+  private readonly settings: JournalSettings;
   /** The stored `rowCount`, as long as this run may raise it. That of a complete incremental run stays. */
   private storedRows = Number.POSITIVE_INFINITY;
 
-  constructor(isIncremental: boolean) {
-    this.isIncremental = isIncremental;
+  constructor(settings: JournalSettings) {
+    this.settings = settings;
   }
 
   /** Returns the counts with which the run starts. It yields after each range of rows, so that the caller can pause. */
   *begin(journal: JournalReader, stored: StoredCounts = {}): Generator<undefined, StoredCounts> {
     const { resultCount, rowCount } = stored;
-    const counts = this.isIncremental
+    const counts = this.settings.incremental
       ? yield* recount(journal, stored)
       : { resultCount, rowCount, hasUncountedResults: true };
-    if (!counts.resultCount || !this.isIncremental) this.storedRows = counts.rowCount ?? 0;
+    if (!counts.resultCount || !this.settings.incremental) this.storedRows = counts.rowCount ?? 0;
     return counts;
   }
 
@@ -56,8 +57,10 @@ export class ResultCount {
       else this.failedRows += rows;
     }
     // Each incremental run has the whole input. Any other may have a new one, which adds to the earlier ones.
-    if (this.isIncremental) return this.rows > this.storedRows ? this.rows : undefined;
-    this.storedRows = Math.max(this.rows, this.storedRows + this.rows - rowsBefore);
+    if (this.settings.incremental) return this.rows > this.storedRows ? this.rows : undefined;
+    // The count may already include the rows that have failed before.
+    if (!this.settings.retryFailed) this.storedRows += this.rows - rowsBefore;
+    this.storedRows = Math.max(this.rows, this.storedRows);
     // Without batches, the next incremental run gets the same number by counting the outcomes.
     return this.rows > this.tasks ? this.storedRows : undefined;
   }
