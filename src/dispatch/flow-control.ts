@@ -20,7 +20,7 @@ import { discard } from '#codec';
 import type { PartsFrame } from '../base/protocol/frames.js';
 import { decodeWith } from '../base/serialization/serializer.js';
 import type { StreamingProgress, Task } from '../task.js';
-import { sumOf } from '../utils/numbers.js';
+import { sumOf } from '../utils/arithmetic.js';
 import { failRunning } from './outcomes.js';
 import type { SpareWorkers } from './spare-workers.js';
 import type { DispatchState } from './state.js';

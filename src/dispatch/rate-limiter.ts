@@ -3,8 +3,8 @@
 import type { OutcomesFrame } from '../base/protocol/frames.js';
 import type { Rate } from '../options/types.js';
 import type { LeaseId } from '../task.js';
+import { sumOf } from '../utils/arithmetic.js';
 import { ArrayQueue } from '../utils/collections.js';
-import { sumOf } from '../utils/numbers.js';
 import type { DispatchState } from './state.js';
 import type { TaskStream } from './task-stream.js';
 import { revoke } from './work-stealing.js';

@@ -1,6 +1,6 @@
 // Reads the properties of objects that come from user code, another library or another realm.
 
-/** Whether an object has a function under this name. Throws if reading it throws. */
+/** Whether a value has a function under this name. Throws if reading it throws. */
 export function hasMethod(value: unknown, method: string | symbol): boolean {
   return typeof (value as Record<string | symbol, unknown> | null | undefined)?.[method] === 'function';
 }

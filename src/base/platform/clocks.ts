@@ -10,7 +10,7 @@ import {
   type Unsubscribable,
 } from 'rxjs';
 import { afterPendingEvents, background, captureContext, now, sharedSlice } from '#platform';
-import { clamp, sumOf } from '../../utils/numbers.js';
+import { clamp, sumOf } from '../../utils/arithmetic.js';
 import type { EventLoop } from '../../utils/time-slice.js';
 import { clearTimeout, setTimeout } from '../../utils/timers.js';
 import { isInFakeAsync, outsideZone } from '../../utils/zones.js';

@@ -4,7 +4,7 @@
 // then starts a full collection every 20 to 40 MB. Garbage beside them brings on the cheap young collections, which free
 // the buffers first. This rests on V8's heuristics: delete it once `npm run bench -- jobs --loads buffers` does not gain.
 
-import { MIB } from '../../utils/numbers.js';
+import { MIB } from '../../utils/arithmetic.js';
 
 /** Bytes of garbage for each byte of a buffer. */
 const RATIO = 1 / 4;

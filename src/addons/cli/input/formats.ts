@@ -3,7 +3,7 @@
 import { Buffer } from 'node:buffer';
 import { pipeline, type Readable } from 'node:stream';
 import { noop } from 'rxjs';
-import { MIB } from '../../../utils/numbers.js';
+import { MIB } from '../../../utils/arithmetic.js';
 import { tryOr } from '../../../utils/try-or.js';
 import {
   asNonNegativeInteger,

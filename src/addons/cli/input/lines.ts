@@ -6,7 +6,7 @@ import { Socket } from 'node:net';
 import type { Readable } from 'node:stream';
 import { setImmediate as nextTurn } from 'node:timers/promises';
 import { statOf } from '../../../base/platform/node/file-status.js';
-import { MIB } from '../../../utils/numbers.js';
+import { MIB } from '../../../utils/arithmetic.js';
 import { UsageError } from '../flags.js';
 
 /** The conventional file name for standard input. */

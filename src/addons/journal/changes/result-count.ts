@@ -1,7 +1,7 @@
 // Counts the results of an incremental job, so that a run can tell half an input from a whole one. Each run may form
 // other batches, so a batch counts as its rows.
 
-import { sumOf } from '../../../utils/numbers.js';
+import { sumOf } from '../../../utils/arithmetic.js';
 import type { JournalSettings } from '../settings.js';
 import type { JournalReader } from '../storage/reader.js';
 import type { Meta, TaskKey } from '../storage/schema.js';

@@ -3,7 +3,7 @@
 
 import { createHash } from 'node:crypto';
 import fs, { type BigIntStats } from 'node:fs';
-import { MIB } from '../../../utils/numbers.js';
+import { MIB } from '../../../utils/arithmetic.js';
 import { tryOr } from '../../../utils/try-or.js';
 import { chunksOf } from './lock-safe-read.js';
 

@@ -3,7 +3,7 @@
 // it is read through that descriptor, which stays open and keeps its position.
 
 import fs, { type BigIntStats } from 'node:fs';
-import { MIB } from '../../../utils/numbers.js';
+import { MIB } from '../../../utils/arithmetic.js';
 import { tryOr } from '../../../utils/try-or.js';
 
 // In a worker, these are taken before they are wrapped.

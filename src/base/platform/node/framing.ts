@@ -1,7 +1,7 @@
 // The format of the messages on the pipes between a pool and a worker process.
 
 import { Buffer } from 'node:buffer';
-import { MIB } from '../../../utils/numbers.js';
+import { MIB } from '../../../utils/arithmetic.js';
 import { loadV8 } from './runtime.js';
 
 /** The header of a message is 4 bytes for the length of the body, and 1 byte for its encoding. */

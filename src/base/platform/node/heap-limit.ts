@@ -4,7 +4,7 @@
 // it exceeds the real one (`watchHeap`). Node answers these polls even during a synchronous task.
 
 import type { Worker } from 'node:worker_threads';
-import { MIB } from '../../../utils/numbers.js';
+import { MIB } from '../../../utils/arithmetic.js';
 import { clearInterval, setInterval } from '../../../utils/timers.js';
 import { loadV8 } from './runtime.js';
 import { warnOnce } from './warnings.js';

@@ -7,7 +7,7 @@
 import { Buffer } from 'node:buffer';
 import { Writable } from 'node:stream';
 import { isMainThread, type Worker } from 'node:worker_threads';
-import { MIB } from '../../../utils/numbers.js';
+import { MIB } from '../../../utils/arithmetic.js';
 import { setTimeout } from '../../../utils/timers.js';
 import type { Envelope, Output } from '../../protocol/handshake.js';
 import { fillCell, newSharedCell, OUTPUT_SENT } from './marks.js';
