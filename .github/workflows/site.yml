@@ -1,4 +1,4 @@
-# Builds the documentation site, and publishes it with GitHub Pages. See Releasing in CONTRIBUTING.md for the setting that it needs.
+# Builds the documentation site, and publishes it with GitHub Pages. See Releasing in scripts/README.md for the setting that it needs.
 name: Site
 
 on:

@@ -1,4 +1,4 @@
-// These checks need the packages of test/compat, so they are not part of `npm run check`.
+// These checks need the packages of test/compat, which the setup of the tests installs.
 import { expect, test } from 'vitest';
 import { start } from '../../support/programs.js';
 
