@@ -78,7 +78,7 @@ const diagrams: Record<string, (recorder: MarbleRecorder) => Promise<string>> = 
     const toDeadLetters = recorder.marbles('deadLetters');
     const deadLetters = { next: ({ task }: { task: string }) => toDeadLetters(task) };
     recorder.show('pool$', workerPool({ scheduler, worker, size: 1, deadLetters })).subscribe();
-    return recorder.develop('deadLetters: the stream continues', 24);
+    return recorder.develop('deadLetters: the job continues', 24);
   },
 
   timeout: (recorder) => {
