@@ -1,21 +1,21 @@
 // A TypeDoc plugin for `npm run docs`. It puts the pages in order, names them after their first heading, and draws the marble diagrams in doc comments.
 import { readFileSync } from 'node:fs';
-import { join, relative } from 'node:path';
-import { fileURLToPath, pathToFileURL } from 'node:url';
+import { join } from 'node:path';
+import { pathToFileURL } from 'node:url';
 import { Application, Converter, DefaultTheme, JSX, MarkdownEvent, PageEvent, RendererEvent } from 'typedoc';
 import { drawMarbles } from '../draw-marbles.mjs';
 import { showDetails } from './details-tag.mjs';
+import { anchorErrorCodes } from './error-anchors.mjs';
+import { keepFlagsWhole } from './flags.mjs';
 import { showLinkedFiles } from './linked-files.mjs';
 import { linkNames } from './name-links.mjs';
 import { hideOpaqueDefinitions } from './opaque-types.mjs';
 import { linkOptions } from './option-links.mjs';
-import { GROUPS, PAGES } from './page-order.mjs';
+import { DOCS, GROUPS, PAGES, pathOf } from './page-order.mjs';
 import { pagesByUse, regroup } from './reference-groups.mjs';
 import { ReferenceContext } from './reference-pages.mjs';
 import { indexTopics } from './search-topics.mjs';
 import { keepCodeInHeadings, SectionRouter } from './sections.mjs';
-
-const docs = fileURLToPath(new URL('../../../docs', import.meta.url));
 
 /** Marble diagrams in doc comments. An editor shows their text; the site shows a drawing, with the text as its alternative text. */
 const MARBLES = /^```marbles\n([\s\S]*?)^```$/gm;
@@ -32,7 +32,7 @@ const drawn = (text) => {
 const CELL = /<td>(.*?)<\/td>/g;
 const isLong = (html) => html.replaceAll(/<[^>]*>/g, '').length > 150;
 
-const SAMPLE = readFileSync(join(docs, '../examples/getting-started/main.ts'), 'utf8');
+const SAMPLE = readFileSync(join(DOCS, '../examples/getting-started/main.ts'), 'utf8');
 
 /** A link within what opens and closes a section. Keyboards and screen readers cannot tell the two apart. */
 const LINK_IN_SUMMARY = /(<summary\b(?:(?!<\/summary>).)*?)<a href="#[^"]*" aria-label="Permalink".*?<\/a>/gs;
@@ -85,7 +85,7 @@ export function load(app) {
   app.on(Application.EVENT_BOOTSTRAP_END, () => {
     app.options.setValue(
       'projectDocuments',
-      [...PAGES.keys()].map((page) => join(docs, page)),
+      [...PAGES.keys()].map((page) => join(DOCS, page)),
     );
     app.options.setValue('groupOrder', [...Object.keys(GROUPS), '*']);
     app.options.setValue('markdownItLoader', keepCodeInHeadings);
@@ -94,8 +94,7 @@ export function load(app) {
   app.converter.on(Converter.EVENT_CREATE_DOCUMENT, (_context, page) => {
     const text = page.content.map((part) => part.text).join('');
     page.name = /^# (.+)$/m.exec(text)?.[1] ?? page.name;
-    const file = page.project.files.getReflectionPath(page);
-    page.frontmatter.group = PAGES.get(relative(docs, file).replaceAll('\\', '/'));
+    page.frontmatter.group = PAGES.get(pathOf(page));
   });
 
   hideOpaqueDefinitions(app);
@@ -104,6 +103,8 @@ export function load(app) {
   app.converter.on(Converter.EVENT_END, ({ project }) => linkOptions(project));
 
   linkNames(app);
+  anchorErrorCodes(app);
+  keepFlagsWhole(app);
   showLinkedFiles(app);
   indexTopics(app);
   app.renderer.defineRouter('site', SectionRouter);
