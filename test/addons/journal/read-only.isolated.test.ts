@@ -1,8 +1,8 @@
 // SQLite would open a read-only journal, and leave side files that block the next run too.
 import { chmodSync, readdirSync, readFileSync, realpathSync, writeFileSync } from 'node:fs';
 import { dirname } from 'node:path';
-import { expect, it, vi } from 'vitest';
-import { job } from '../../support/journaled.js';
+import { expect, it, onTestFinished, vi } from 'vitest';
+import { folder, job, sql } from '../../support/journaled.js';
 import { itOnPosix } from '../../support/posix.js';
 
 // Root may write any file, so this answers as the system does for any other owner.
@@ -41,3 +41,17 @@ it.each(['-wal', '-shm'])('refuses a journal whose %s file is read-only', (suffi
 );
 
 itOnPosix('refuses a journal in a read-only folder', () => expectRefusal(dirname));
+
+itOnPosix('keeps temporary tables in memory only if the temporary folder is read-only', async () => {
+  const [DEFAULT, MEMORY] = [0, 2];
+  const { run, path } = job({ id: String, scheduler: ['a', 'b'] });
+  const temporary = folder();
+  vi.stubEnv('SQLITE_TMPDIR', undefined);
+  vi.stubEnv('TMPDIR', temporary);
+  onTestFinished(() => void vi.unstubAllEnvs());
+  await run({ scheduler: ['a'] });
+  expect(sql(path, 'PRAGMA temp_store')).toEqual([[DEFAULT]]);
+  chmodSync(temporary, 0o500);
+  expect(sql(path, 'PRAGMA temp_store')).toEqual([[MEMORY]]);
+  expect(await run()).toMatchObject({ ran: ['b'], error: undefined });
+});
