@@ -168,6 +168,10 @@ describe.each(variants)('$browser, from $name', (variant) => {
     expect(await run('childTasks')).toBe(1_023);
   });
 
+  test('with distinct, equal child tasks run once', async () => {
+    expect(await run('distinctTasks')).toEqual([9, 8, 7, 6, 5, 4, 3, 2, 1, 0]);
+  });
+
   test('streaming results of one task arrive in order', async () => {
     expect(await run('streamingResults')).toEqual({ count: 500, inOrder: true });
   });

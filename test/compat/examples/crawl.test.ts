@@ -112,3 +112,9 @@ test('the child tasks of the recipe count every file of a tree once', async () =
   const { stdout, stderr } = await runExample('examples/recipes/folder-size.ts', folder);
   expect({ stdout, stderr }).toEqual({ stdout: '15 bytes\n', stderr: '' });
 });
+
+test('the recipe with distinct lists each page of a cycle once', async () => {
+  const folder = site({ 'a.md': '[b](sub/b.md) [a](a.md#top)', 'sub/b.md': '[a](../a.md)', 'unlinked.md': '' });
+  const { stdout, stderr } = await runExample('examples/recipes/linked-pages.ts', join(folder, 'a.md'));
+  expect({ stdout, stderr }).toEqual({ stdout: `${join(folder, 'a.md')}\n${join(folder, 'sub/b.md')}\n`, stderr: '' });
+});

@@ -61,6 +61,12 @@ export async function childTasks() {
   return (await lastValueFrom(pool$.pipe(toArray()))).length;
 }
 
+export async function distinctTasks() {
+  const scheduler: Task[] = [{ do: 'tree', depth: 9 }];
+  const pool$ = workerPool<Task, number>({ scheduler, worker: anyWorker, size: 3, distinct: JSON.stringify });
+  return lastValueFrom(pool$.pipe(toArray()));
+}
+
 export async function streamingResults() {
   const pool$ = workerPool<Task, number>({ scheduler: [{ do: 'count', to: 500 }], worker: anyWorker, size: 1 });
   const results = await lastValueFrom(pool$.pipe(toArray()));
