@@ -1,5 +1,7 @@
 // A generator that has failed after some results runs again in place of its failure's replay.
-import { readJournal } from 'rearguard/journal';
+import { batch, saveWith, workerPool } from 'rearguard';
+import { fileJournal, readJournal } from 'rearguard/journal';
+import { inlineWorker } from 'rearguard/testing';
 import { of } from 'rxjs';
 import { describe, expect, it } from 'vitest';
 import { type JobOptions, job, type Task } from '../../support/journaled.js';
@@ -64,4 +66,21 @@ it('replays the failure of a child task', async () => {
   });
   await run();
   expect(await run()).toMatchObject({ ran: [], letters: [{ task: 'fails late' }] });
+});
+
+it('gives its unsaved rows again, however many new tasks come first', async () => {
+  const { run, path } = job({ id: String, solve });
+  const journal = fileJournal(path, { id: String, replay: 'none' });
+  const failedSave$ = workerPool({
+    scheduler: ['fails late'],
+    worker: inlineWorker(solve),
+    journal,
+    deadLetters() {},
+  }).pipe(
+    batch({ count: 10 }),
+    saveWith(() => Promise.reject(new Error('the database is down'))),
+  );
+  await expect(failedSave$.forEach(() => {})).rejects.toThrow('the database is down');
+  const { results } = await run({ scheduler: [...'abcdef', 'fails late'], queueCapacity: 2 });
+  expect(results).toContain('fails late 1');
 });
