@@ -1,5 +1,6 @@
 import { randomBytes } from 'node:crypto';
 import { mkdtempSync } from 'node:fs';
+import { readFile } from 'node:fs/promises';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { exposeSolver } from '../../../dist/node/worker.js';
@@ -78,13 +79,21 @@ const CALLS = {
   },
 };
 
+/** Reads a file and hashes it, for ever. A thread that is terminated does not count its exit in `exited`. */
+async function hashForEver(exited) {
+  process.on('exit', () => Atomics.add(exited, 0, 1));
+  const { default: bcrypt } = await import('bcrypt');
+  for (;;) await bcrypt.hash(await readFile(import.meta.filename), 10);
+}
+
 let begin;
 
 /** Loads an add-on once, and optionally calls it and awaits the result. Returns immediately if no add-on is given. */
-export default exposeSolver(async ({ addon, action }) => {
+export default exposeSolver(async ({ addon, action, exited }) => {
   if (!addon) return 'answers';
   begin ??= await CALLS[addon]();
-  if (action === 'call and wait') await begin();
+  if (action === 'loop') await hashForEver(exited);
+  else if (action === 'call and wait') await begin();
   else if (action === 'call') begin().catch(() => undefined);
   return 'done';
 });

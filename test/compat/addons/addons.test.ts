@@ -43,6 +43,11 @@ describe.each(FOR_THREADS)('during a native call to %s', (addon) => {
   });
 });
 
+it('a timed-out task that loops over readFile and bcrypt ends between two calls', async () => {
+  const { stdout } = await runProgram(process.execPath, [fileURLToPath(new URL('./stop-loop.mjs', import.meta.url))]);
+  expect(JSON.parse(stdout)).toEqual({ errors: Array(5).fill('TaskTimeoutError'), exits: 5 });
+});
+
 it.each(FOR_PROCESSES)('during a native call to %s, a worker process can be terminated', async (addon) => {
   const expected = { error: 'TaskTimeoutError', next: 'answers', lostWorkers: 1 };
   expect(await stopWorker(addon, 'time-out', 'process')).toMatchObject(expected);
