@@ -227,6 +227,16 @@ describe.each(variants)('$browser, from $name', (variant) => {
     ]);
   });
 
+  test('with outcomes: true, run$ emits a failure as a value, but errors once the pool is closed', async () => {
+    expect(await run('outcomesOfCalls')).toEqual({
+      values: [
+        ['throw', expect.objectContaining({ name: 'TaskError', cause: odd('no') })],
+        ['echo', 0],
+      ],
+      refusal: expect.objectContaining({ name: 'PoolClosedError' }),
+    });
+  });
+
   test('an uncaught error ends the worker and is reported', async () => {
     expect(await run('throwsOutside')).toEqual(onceLost(1, [lost('outside', { cause: odd('outside') })]));
   });

@@ -44,6 +44,17 @@ export async function outcomes() {
   return values.map(({ task, result, error }) => [task.do, error ? describeError(error) : result]);
 }
 
+export async function outcomesOfCalls() {
+  const pool = createPool(anyWorker, { size: 1 });
+  const settle = (task: Task) => firstValueFrom(pool.run$(task, { outcomes: true }));
+  const values = await Promise.all([settle({ do: 'throw', message: 'no' }), ...echoes(1).map(settle)]);
+  await pool.close();
+  return {
+    values: values.map(({ task, result, error }) => [task.do, error ? describeError(error) : result]),
+    refusal: await settle({ do: 'throw', message: 'late' }).catch(describeError),
+  };
+}
+
 export const solverThrows = () => mixed([{ do: 'throw', message: 'no' }]);
 export const throwsOutside = () => mixed([{ do: 'throw-outside' }]);
 export const rejectsOutside = () => mixed([{ do: 'reject-outside' }]);
