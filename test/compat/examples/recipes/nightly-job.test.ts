@@ -162,7 +162,7 @@ test('the program has fewer than 40 lines', () => {
   expect(readFileSync(join(RECIPES, 'sync-table.ts'), 'utf8').split('\n').length).toBeLessThan(40);
 });
 
-test("the README's incremental runs say what their comments do", async () => {
+test('the runs of incremental.sh say what their comments do', async () => {
   const home = newProject(join(ROOT, 'examples/cli'));
   const comments = readFileSync(join(home, 'incremental.sh'), 'utf8').match(/(?<=# ).*/g) as string[];
   const { code, stderr } = await start('sh', ['incremental.sh'], home, { PATH: withCommand().PATH as string }).ended;
