@@ -45,7 +45,7 @@ export async function outcomes() {
 }
 
 export async function outcomesOfCalls() {
-  const pool = createPool(anyWorker, { size: 1 });
+  const pool = createPool<Task, unknown>(anyWorker, { size: 1 });
   const settle = (task: Task) => firstValueFrom(pool.run$(task, { outcomes: true }));
   const values = await Promise.all([settle({ do: 'throw', message: 'no' }), ...echoes(1).map(settle)]);
   await pool.close();
