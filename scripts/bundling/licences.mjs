@@ -1,4 +1,4 @@
-import { globSync, readFileSync } from 'node:fs';
+import { globSync, readFileSync, writeFileSync } from 'node:fs';
 
 const PACKAGE_FOLDER = /^.*[\\/]node_modules[\\/](?:@[^\\/]+[\\/])?[^\\/]+/;
 
@@ -9,13 +9,18 @@ function licenceIn(folder) {
   return `${name} ${version}\n\n${readFileSync(`${folder}/${file}`, 'utf8').trim()}\n`;
 }
 
-/** A plugin that writes the licences of the packages that a bundle contains into a file beside it. */
-export const withLicences = () => ({
-  name: 'licences',
-  generateBundle(_options, bundle) {
-    const modules = Object.values(bundle).flatMap(({ moduleIds = [] }) => moduleIds);
+/**
+ * Writes into each output folder the licences of the packages that its files contain. This is not a plugin, because
+ * several bundles share a folder.
+ *
+ * @param bundles - for each bundle, its folder `dir` and the `output` of Rolldown
+ */
+export function writeLicences(bundles) {
+  for (const [dir, inDir] of Map.groupBy(bundles, (bundle) => bundle.dir)) {
+    const modules = inDir.flatMap(({ output }) => output).flatMap(({ moduleIds = [] }) => moduleIds);
     const folders = new Set(modules.flatMap((id) => PACKAGE_FOLDER.exec(id)?.[0] ?? []));
-    const source = ['This build contains the following packages.\n', ...[...folders].sort().map(licenceIn)].join('\n');
-    this.emitFile({ type: 'asset', fileName: 'THIRD-PARTY-LICENSES.txt', source });
-  },
-});
+    if (folders.size === 0) continue;
+    const text = ['This build contains the following packages.\n', ...[...folders].sort().map(licenceIn)].join('\n');
+    writeFileSync(`${dir}/THIRD-PARTY-LICENSES.txt`, text);
+  }
+}

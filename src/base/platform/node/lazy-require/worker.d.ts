@@ -1,2 +1,0 @@
-declare const load: () => unknown;
-export = load;
