@@ -13,7 +13,7 @@ const FRAMEWORKS = [
     name: 'Next.js',
     folder: 'nextjs',
     from: 'next',
-    setting: '`serverExternalPackages`, and `() => new Worker(…)`',
+    setting: '`() => new Worker(…)`',
     development: 'yes; restart after editing the worker',
   },
   { name: 'NestJS', folder: 'nestjs', from: '@nestjs/core', setting: 'none' },
