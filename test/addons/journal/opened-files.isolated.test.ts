@@ -13,7 +13,7 @@ fs.openSync = (path, ...rest) => {
 };
 // The module takes the functions of node:fs when it is loaded.
 vi.resetModules();
-const { fingerprintOf } = await import('../../../src/addons/journal/reads/fingerprint.js');
+const { fingerprintOf } = await import('../../../src/addons/journal/incremental/reads/fingerprint.js');
 fs.openSync = openSync;
 
 function fileOf(name: string, size: number): string {

@@ -9,9 +9,9 @@ import { createRequire, findPackageJSON, registerHooks, syncBuiltinESMExports } 
 import { dirname, join, resolve } from 'node:path';
 import { fileURLToPath, pathToFileURL } from 'node:url';
 import { isGeneratorObject } from 'node:util/types';
-import { toFlags } from '../../../../base/platform/node/flags.js';
-import { currentLoader, type WorkerPreload } from '../../../../base/platform/node/load-request.js';
-import { tryOr } from '../../../../utils/try-or.js';
+import { toFlags } from '../../../../../base/platform/node/flags.js';
+import { currentLoader, type WorkerPreload } from '../../../../../base/platform/node/load-request.js';
+import { tryOr } from '../../../../../utils/try-or.js';
 import { fingerprintOf, statusOf, UNKNOWN } from '../fingerprint.js';
 import type { ObserverOptions } from '../report-log.js';
 import { FileReporter } from './file-reporter.js';

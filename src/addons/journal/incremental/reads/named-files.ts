@@ -1,8 +1,8 @@
 // A task _names_ a file if one of its strings is the path, or the path's tail in whole segments.
 
 import { normalize, sep } from 'node:path';
-import { forEachMember } from '../../../base/serialization/object-graph.js';
-import { isObject } from '../../../utils/is-object.js';
+import { forEachMember } from '../../../../base/serialization/object-graph.js';
+import { isObject } from '../../../../utils/is-object.js';
 
 /** No longer string is a path. */
 export const MAX_PATH_LENGTH = 4096;

@@ -1,8 +1,8 @@
 // The queries on the tables `files` and `readers`, in which an incremental journal keeps what its workers have read.
 
 import { sep } from 'node:path';
-import type { Columns, Database, SqlValue } from '../storage/connection.js';
-import { checksumOf, type FileRow } from '../storage/schema.js';
+import type { Columns, Database, SqlValue } from '../../storage/connection.js';
+import { checksumOf, type FileRow } from '../../storage/schema.js';
 import { TOO_NEW } from './fingerprint.js';
 
 const PAGE_ROWS = 256;

@@ -4,7 +4,7 @@
 // outcome never overtakes its reports, in a thread or in a process, and the pool's messages need not carry them.
 
 import { closeSync, fstatSync, openSync, readSync, rmSync } from 'node:fs';
-import { tryOr } from '../../../utils/try-or.js';
+import { tryOr } from '../../../../utils/try-or.js';
 import type { Aspect, Fingerprint } from './fingerprint.js';
 
 /** What the journal gives the observer in each worker. */

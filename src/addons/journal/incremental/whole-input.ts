@@ -3,7 +3,7 @@
 import { AWAITED } from '../earlier-outcomes.js';
 import type { Steps } from '../input/coroutine.js';
 import type { JournalRun } from '../run.js';
-import type { CompleteInput } from './absent-tasks.js';
+import type { CompleteInput } from '../changes/absent-tasks.js';
 
 /** Even a tiny job may lose this many results from one run to the next. */
 const USUAL_LOSS = 10;
