@@ -1,17 +1,16 @@
-// How an incremental run ends. It forgets the tasks that are gone, but only once it is sure that it has seen the whole job.
+// An incremental run forgets the tasks that are gone only once it is sure that it has seen the whole job. These are its
+// checks.
 
-import { AWAITED } from '../earlier-outcomes.js';
-import type { Steps } from '../input/coroutine.js';
-import type { JournalRun } from '../run.js';
 import type { CompleteInput } from '../changes/absent-tasks.js';
+import type { StoredCounts } from '../changes/result-count.js';
+import type { JournalRun } from '../run.js';
+import type { JournalReader } from '../storage/reader.js';
 
 /** Even a tiny job may lose this many results from one run to the next. */
 const USUAL_LOSS = 10;
 
 /** @throws JournalError: the input has completed, but may be only a part of the job. */
 export function refusePartialInput(run: JournalRun, { end, hasGaps }: CompleteInput): void {
-  // The command reports those itself.
-  if (run.settings.hasInvalidLines?.()) return;
   // That is how a failed export or a wrong folder looks.
   if (end === 0) {
     throw run.error(
@@ -23,16 +22,15 @@ export function refusePartialInput(run: JournalRun, { end, hasGaps }: CompleteIn
       'some tasks had no valid id or were dropped, so incremental counts no task as removed. Mend the input',
     );
   }
-  run.hasWholeInput = true;
 }
 
 /**
- * Called when every task of the whole input has an outcome. Deletes those of the tasks that are gone.
+ * Compares this run's counts with those of the last complete run, and then stores them in their place.
  *
  * @throws JournalError: too few tasks have succeeded, as after half an upload or in an outage.
  */
-export function* forgetAbsentTasks(run: JournalRun): Steps {
-  const { earlier, journal, settings, dependencies, count } = run;
+export function acceptCounts(run: JournalRun): void {
+  const { journal, settings, count } = run;
   const { resultCount = 0, rowCount, inputRows: lastInputRows = 0 } = journal.meta('job');
   const refuseLoss = (before: number, now: number, finding: string): void => {
     const hasShrunk = before - now > Math.max(USUAL_LOSS, before / 3);
@@ -49,11 +47,23 @@ export function* forgetAbsentTasks(run: JournalRun): Steps {
   const inputRows = count.rows + count.failedRows;
   refuseLoss(lastInputRows, inputRows, `${inputRows} rows are in the input, but ${lastInputRows} were before`);
   journal.noteInJob({ resultCount: count.tasks, rowCount: count.rows, inputRows });
-  const absent = [...earlier.seqs(AWAITED)];
-  yield* run.forgetInSteps(absent);
-  settings.onForget?.(absent.length + (dependencies?.forgottenIds.size ?? 0));
-  if (dependencies) {
-    dependencies.giveUpOldVersions();
-    yield* run.updateFiles(dependencies);
+}
+
+/** Counts the stored outcomes, unless the stored counts cover them. It yields after each range of rows. */
+export function* recount(
+  journal: JournalReader,
+  { resultCount = 0, rowCount, hasUncountedResults }: StoredCounts = {},
+): Generator<undefined, StoredCounts> {
+  if (!hasUncountedResults && (rowCount !== undefined || resultCount > 0)) return { resultCount, rowCount };
+  let stored = 0;
+  for (const { done } of journal.counts()) {
+    stored += done;
+    yield;
   }
+  const tasks = Math.max(resultCount, stored);
+  // A stored array does not show whether it was a batch, so if no run has counted rows, only tasks can be compared.
+  return {
+    resultCount: tasks,
+    rowCount: rowCount === undefined && tasks > 0 ? undefined : Math.max(rowCount ?? 0, tasks),
+  };
 }
