@@ -1,6 +1,6 @@
 import { spawnSync } from 'node:child_process';
 import { mkdirSync, writeFileSync } from 'node:fs';
-import { join } from 'node:path';
+import { join, posix } from 'node:path';
 import { expect, it } from 'vitest';
 import { temporaryFolder } from '../support/programs.js';
 import { ROOT } from '../support/tiers.js';
@@ -29,7 +29,8 @@ function check(stepFolder: string, ownerFolder: string) {
   for (const folder of [stepFolder, ownerFolder]) mkdirSync(join(project, 'src', folder), { recursive: true });
   writeFileSync(join(project, 'tsconfig.json'), '{ "compilerOptions": { "lib": ["es5"], "types": [] } }');
   writeFileSync(join(project, 'src', ownerFolder, 'round.ts'), OWNER);
-  const step = [...REJECTED, ...ALLOWED].join('\n').replace('./round', `../${ownerFolder}/round`);
+  const owner = posix.relative(stepFolder, `${ownerFolder}/round`);
+  const step = [...REJECTED, ...ALLOWED].join('\n').replace('./round', `./${owner}`);
   writeFileSync(join(project, 'src', stepFolder, 'step.ts'), step);
   const { status, stderr } = spawnSync(process.execPath, [join(ROOT, 'scripts/check-ownership.mjs'), project]);
   return { status, places: String(stderr).match(/\w+\.ts:\d+/g) };
@@ -39,6 +40,7 @@ it.each([
   ['dispatch', 'dispatch'],
   ['workers', 'workers'],
   ['pool', 'workers'],
+  ['addons/journal/input', 'addons/journal'],
 ])('the check of ownership rejects each assignment in %s to a field of a class in %s', (step, owner) => {
   expect(check(step, owner)).toEqual({ status: 1, places: REJECTED.map((_, at) => `step.ts:${at + 1}`) });
 });
