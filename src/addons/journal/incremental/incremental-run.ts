@@ -7,9 +7,9 @@ import { tryOr } from '../../../utils/try-or.js';
 import type { CompleteInput } from '../changes/absent-tasks.js';
 import { holdsBatch } from '../changes/batches.js';
 import type { StoredCounts } from '../changes/result-count.js';
+import type { Checkpoint } from '../checkpoint.js';
 import { AWAITED, FAILED, RETRIED, SKIPPED } from '../earlier-outcomes.js';
 import type { Steps } from '../input/coroutine.js';
-import type { JournalRun } from '../run.js';
 import { decodeValue } from '../storage/outcome-codec.js';
 import type { Meta, TaskKey } from '../storage/schema.js';
 import { toText } from '../storage/values.js';
@@ -27,12 +27,12 @@ const INCREMENTAL_PART =
 export class IncrementalRun {
   /** The input has completed, and nothing shows that a part of it is missing. */
   hasWholeInput = false;
-  private readonly run: JournalRun;
+  private readonly run: Checkpoint;
   /** Set if the workers can report which files they read. */
   private dependencies: Dependencies | undefined;
   private stopObserving: (() => void) | undefined;
 
-  constructor(run: JournalRun) {
+  constructor(run: Checkpoint) {
     this.run = run;
   }
 

@@ -3,14 +3,14 @@
 
 import type { CompleteInput } from '../changes/absent-tasks.js';
 import type { StoredCounts } from '../changes/result-count.js';
-import type { JournalRun } from '../run.js';
+import type { Checkpoint } from '../checkpoint.js';
 import type { JournalReader } from '../storage/reader.js';
 
 /** Even a tiny job may lose this many results from one run to the next. */
 const USUAL_LOSS = 10;
 
 /** @throws JournalError: the input has completed, but may be only a part of the job. */
-export function refusePartialInput(run: JournalRun, { end, hasGaps }: CompleteInput): void {
+export function refusePartialInput(run: Checkpoint, { end, hasGaps }: CompleteInput): void {
   // That is how a failed export or a wrong folder looks.
   if (end === 0) {
     throw run.error(
@@ -29,7 +29,7 @@ export function refusePartialInput(run: JournalRun, { end, hasGaps }: CompleteIn
  *
  * @throws JournalError: too few tasks have succeeded, as after half an upload or in an outage.
  */
-export function acceptCounts(run: JournalRun): void {
+export function acceptCounts(run: Checkpoint): void {
   const { journal, settings, count } = run;
   const { resultCount = 0, rowCount, inputRows: lastInputRows = 0 } = journal.meta('job');
   const refuseLoss = (before: number, now: number, finding: string): void => {
