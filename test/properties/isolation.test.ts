@@ -1,4 +1,4 @@
-// SECURITY.md links to these tests. `addons/nats/isolation.e2e.test.ts` repeats them for `remote`.
+// SECURITY.md links to these tests. `addons/nats/remote/task-isolation.e2e.test.ts` repeats them for `remote`.
 import { join } from 'node:path';
 import { fileJournal, readJournal } from 'rearguard/journal';
 import { describe, expect, it } from 'vitest';

@@ -5,7 +5,7 @@ import { join } from 'node:path';
 import { build } from 'esbuild';
 import { build as rolldown } from 'rolldown';
 import { expect, it } from 'vitest';
-import { projectWith } from '../../compat/docs/project.js';
+import { projectWith } from '../../support/linked-project.js';
 import { temporaryFolder } from '../../support/programs.js';
 
 const MAIN = `import { createPool } from 'rearguard';

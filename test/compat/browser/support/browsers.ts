@@ -30,3 +30,6 @@ function launch(name: BrowserName): Promise<Browser> {
     firefoxUserPrefs: { 'network.dns.localDomains': INSECURE_HOST },
   });
 }
+
+// For the tests outside `test/compat`, which cannot import its packages.
+export type { Browser, BrowserContextOptions, Page } from 'playwright-core';
