@@ -23,6 +23,14 @@ function recordFrames() {
   };
 }
 
+/** Makes the pool believe that each task has run for `taskMs`. */
+function reportTaskMs(taskMs: number): void {
+  const { onFinished } = TaskCost.prototype;
+  vi.spyOn(TaskCost.prototype, 'onFinished').mockImplementation(function (this: TaskCost, count, _, batch) {
+    onFinished.call(this, count, count * taskMs, batch);
+  });
+}
+
 describe.each(['counting.worker.mjs', 'counting-module.mjs'])('in %s', (file) => {
   const tasks = Array.from({ length: 5_000 }, (_, at) => (at * 7) % 10);
   const expected = tasks.flatMap((count) => [...Array(count).keys()]);
@@ -76,10 +84,7 @@ describe('behind a consumer that is slower than the workers', () => {
   /** Returns the sizes of the batches in the middle of a job, whose tasks each report a run time of `taskMs`. */
   const refillSizes = ({ task = '', taskMs = 0.002, isMessage = false, takenPerMs = 100 }) =>
     inVirtualTime(async () => {
-      const { onFinished } = TaskCost.prototype;
-      vi.spyOn(TaskCost.prototype, 'onFinished').mockImplementation(function (this: TaskCost, count, _, batch) {
-        onFinished.call(this, count, count * taskMs, batch);
-      });
+      reportTaskMs(taskMs);
       await using pool = createPool(
         inlineWorker((text: string) => text.length),
         { size: 2, queueCapacity: 1_024 },
@@ -211,6 +216,8 @@ it('the slow tasks of an earlier stream do not hold up new streams beside a long
   }));
 
 describe('child tasks after the end of the input', () => {
+  const slowChildren = typedFixture<object, number | undefined>('dispatch/slow-children.worker.mjs');
+
   it('are sent in batches as large as those of an open stream', () =>
     inVirtualTime(async () => {
       const worker = inlineWorker((children: number, { enqueue }) => {
@@ -228,8 +235,44 @@ describe('child tasks after the end of the input', () => {
       expect(await framesFor([20_000])).toBeLessThan(1.5 * (await framesFor(Array(20_000).fill(0))));
     }));
 
+  /** Returns the sizes of the batches of a job whose tasks each report `taskMs`. A task above 0 adds the next lower. */
+  const batchSizesOf = (tasks: number[], taskMs: number, size: number) =>
+    inVirtualTime(async () => {
+      reportTaskMs(taskMs);
+      const worker = inlineWorker((left: number, { enqueue }) => {
+        if (left > 0) enqueue(left - 1);
+        return left;
+      });
+      await using pool = createPool(worker, { size });
+      const sent = recordFrames();
+      await solve(pool, tasks);
+      return sent.batchSizes();
+    });
+
+  it('share messages if each task adds only one', async () => {
+    const sizes = await batchSizesOf(Array(200).fill(49), 0.05, 2);
+    expect(10_000 / sizes.length).toBeGreaterThan(20);
+  });
+
+  it('do not keep the last tasks from being sent one by one, if the only child came long ago', async () => {
+    const sizes = await batchSizesOf([1, ...Array(2_000).fill(0)], 0.2, 4);
+    expect(Math.max(...sizes)).toBeGreaterThan(20);
+    expect(sizes.slice(-4)).toEqual([1, 1, 1, 1]);
+  });
+
+  it.each([
+    ['are the only children', []],
+    ['follow tiny tasks of the input', Array(5_000).fill({})],
+    ['follow tiny tasks and one early child', [{ tiny: 1, slow: 0 }, ...Array(5_000).fill({})]],
+  ])('spread over all workers if a few slow ones %s', async (_, earlier: object[]) => {
+    await using pool = createPool(slowChildren, { size: 4 });
+    const tasks = [...earlier, { tiny: 0, slow: 4, begun: new Int32Array(new SharedArrayBuffer(4)) }];
+    const threadIds = await all(pullFrom(tasks).pipe(solveWith(pool)));
+    expect(new Set(threadIds.filter(Boolean)).size).toBe(4);
+  });
+
   it('spread over eight workers if slow ones follow tiny ones', async () => {
-    const pool = createPool(typedFixture<object, number | undefined>('dispatch/slow-children.worker.mjs'), { size: 8 });
+    const pool = createPool(slowChildren, { size: 8 });
     onTestFinished(() => pool.terminate());
     const parent = { tiny: 20_000, slow: 8, begun: new Int32Array(new SharedArrayBuffer(4)) };
     const threadIds = await all(pullFrom([parent]).pipe(solveWith(pool)));
