@@ -23,6 +23,14 @@ export const repeated = (times, list) => ({ count: times * list.length, taskAt: 
 const sourceLines = () =>
   filesOf([RXJS, ACORN], /\.(ts|js)$/).flatMap((file) => readFileSync(file, 'utf8').split('\n'));
 
+/** Cuts source code into texts of `bytes` characters, each of which takes one byte. */
+function sourceTexts(bytes) {
+  const source = Buffer.from(sourceLines().join('\n'));
+  return Array.from({ length: Math.floor(source.length / bytes) }, (_, at) =>
+    source.toString('latin1', at * bytes, (at + 1) * bytes),
+  );
+}
+
 function lineBatches() {
   const lines = readFileSync(join(DATA, 'birdstrikes.csv'), 'utf8').split('\n');
   return Array.from({ length: Math.floor(lines.length / 1000) }, (_, at) => lines.slice(at * 1000, (at + 1) * 1000));
@@ -118,5 +126,17 @@ export const JOBS = [
         300,
         Array.from({ length: 64 }, (_, at) => new Uint8Array(65_536).fill(at)),
       ),
+  },
+  {
+    name: 'texts',
+    title: 'Echo texts of 22 kB',
+    contestants: [REARGUARD, ...PEERS],
+    input: () => repeated(400, sourceTexts(22_000).slice(0, 64)),
+  },
+  {
+    name: 'chains',
+    title: 'Chains of 100 child tasks (peers resubmit)',
+    contestants: [REARGUARD, ...PEERS],
+    input: () => ({ count: 1000, taskAt: (chain) => ({ chain, left: 100 }) }),
   },
 ].map((job) => ({ contestants: [REARGUARD, ...PEERS, NO_POOL], ...job }));

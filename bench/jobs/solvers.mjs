@@ -44,6 +44,10 @@ const SOLVERS = {
     for (let at = 0; at < bytes.length; at += 4) bytes[at] ^= 255;
     return bytes;
   },
+  texts: () => (text) => text,
+  chains:
+    () =>
+    ({ chain, left }) => ({ chain, left: left - 1 }),
 };
 
 /** The solver of this process's job. An environment variable names it, because every pool passes those on to its workers. */

@@ -12,4 +12,6 @@ export const WEIGHTS = {
   'wide-results': (rows) => rows.length * Object.keys(rows.at(-1)).length,
   'wide-tasks': (count) => count,
   buffers: (bytes) => bytes[0] + bytes.length,
+  texts: (text) => text.length + text.charCodeAt(0),
+  chains: ({ chain, left }) => chain + left,
 };

@@ -1,3 +1,4 @@
+import { childOf } from '../children.mjs';
 import { runConcurrently } from './run-concurrently.mjs';
 
 /** Enough tasks in flight that no worker waits for the main thread. */
@@ -14,7 +15,7 @@ export const piscinaLike = (Pool) => (size, options) => {
   });
   const width = size * pool.options.concurrentTasksPerWorker;
   return {
-    run: (tasks, take) => runConcurrently((task) => pool.run(task), width, tasks, take),
+    run: (tasks, take) => runConcurrently((task) => pool.run(task), width, tasks, take, childOf),
     close: () => pool.destroy(),
   };
 };

@@ -3,15 +3,21 @@
  *
  * @param {(task: object) => PromiseLike<unknown>} call
  * @param {number} width
+ * @param {(result: unknown) => object | undefined} [childOf] returns a task to submit in place of the one that has ended
  */
-export const runConcurrently = (call, width, tasks, take) =>
+export const runConcurrently = (call, width, tasks, take, childOf) =>
   new Promise((resolve, reject) => {
     const source = tasks[Symbol.iterator]();
     let underWay = 0;
     let isOver = false;
     const settled = (value) => {
-      underWay--;
       take(value);
+      const child = childOf?.(value);
+      if (child) {
+        call(child).then(settled, reject);
+        return;
+      }
+      underWay--;
       fill();
     };
     const fill = () => {

@@ -1,4 +1,5 @@
 import { answeringRollCall } from '../../support/roll-call.mjs';
+import { childOf } from '../children.mjs';
 import { options } from '../serializer.mjs';
 import { solve } from '../solvers.mjs';
 
@@ -8,4 +9,16 @@ function* yieldEach(task) {
   yield* solve(task);
 }
 
-export default exposeSolver(answeringRollCall(process.env.BENCH_LOAD === 'generator' ? yieldEach : solve), options);
+function enqueueChild(task, context) {
+  const result = solve(task);
+  const child = childOf(result);
+  if (child) context.enqueue(child);
+  return result;
+}
+
+const returnResult = childOf ? enqueueChild : solve;
+
+export default exposeSolver(
+  answeringRollCall(process.env.BENCH_LOAD === 'generator' ? yieldEach : returnResult),
+  options,
+);
