@@ -33,3 +33,4 @@ function launch(name: BrowserName): Promise<Browser> {
 
 // For the tests outside `test/compat`, which cannot import its packages.
 export type { Browser, BrowserContextOptions, Page } from 'playwright-core';
+export type Axe = typeof import('axe-core');

@@ -6,7 +6,7 @@ import { workerPool } from 'rearguard';
 import { inlineWorker } from 'rearguard/testing';
 import { of } from 'rxjs';
 import { afterEach, expect, it, vi } from 'vitest';
-import { waitUntil } from '../support/wait-for.js';
+import { waitUntil } from '../../support/wait-for.js';
 
 const TASKS = 1_000;
 
