@@ -12,6 +12,7 @@ import {
   takeUntil,
   toArray,
 } from 'rxjs';
+import { onlyOneResultError } from '../solver/streaming.js';
 import type { SolverTask } from '../solver/task-context.js';
 
 /**
@@ -30,10 +31,7 @@ export function fakeResultOf(task: SolverTask, returned: unknown): Observable<un
     map((values) => {
       if (task.cancellation) throw task.cancellation.reason;
       if (values.length === 1) return values[0];
-      throw new TypeError(
-        `the solver returned an Observable of ${values.length === 0 ? 'no value' : 'several values'}, but this task ` +
-          'must have exactly one result: emit one value, or use solveWith(pool) in place of run() or run$()',
-      );
+      throw onlyOneResultError(`an Observable of ${values.length === 0 ? 'no value' : 'several values'}`);
     }),
     observeOn(asapScheduler),
   );
