@@ -1,6 +1,7 @@
 // The metrics that are read from the status of pools whenever a meter is collected.
 
 import type { Attributes, Observable as Instrument, Meter } from '@opentelemetry/api';
+import { sumOf } from '../../utils/arithmetic.js';
 import type { MemberState, PoolStatus, SolverStatus } from '../pool-api.js';
 
 type NamedPool = { readonly name: string; readonly pool: { readonly status: PoolStatus } };
@@ -60,7 +61,7 @@ function observePools(meter: Meter): Set<NamedPool> {
       for (const [solver, share] of named) include(metric, attributesFor(name, solver), count(share));
       // The tasks that no named solver accounts for belong to the default solver. A pool with named solvers may have no
       // default one, so there the series begins only once it has tasks.
-      const unnamed = named.reduce((rest, [, share]) => rest - count(share), count(status));
+      const unnamed = count(status) - sumOf(named, ([, share]) => count(share));
       if (unnamed > 0 || !status.solvers) include(metric, attributesFor(name), unnamed);
     }
     for (const state of STATES) {
