@@ -173,7 +173,7 @@ export const referenceDiagrams: Record<string, (recorder: MarbleRecorder) => Pro
     const scheduler = recorder.show('scheduler', letters('abc', 3));
     const worker = recorder.workers(2, { a: 2, b: 6, c: 9 }, (task) => task === 'b');
     watch(recorder.show('pool$', workerPool({ scheduler, worker, size: 2 })));
-    return recorder.develop('b throws: the job ends, and c is aborted', 20);
+    return recorder.develop('b throws: the run ends, and c is aborted', 20);
   },
 
   'source-error': (recorder) => {
