@@ -12,7 +12,6 @@ import {
   takeUntil,
   toArray,
 } from 'rxjs';
-import { onlyOneResultError } from '../solver/streaming.js';
 import type { SolverTask } from '../solver/task-context.js';
 
 /**
@@ -31,7 +30,12 @@ export function fakeResultOf(task: SolverTask, returned: unknown): Observable<un
     map((values) => {
       if (task.cancellation) throw task.cancellation.reason;
       if (values.length === 1) return values[0];
-      throw onlyOneResultError(`an Observable of ${values.length === 0 ? 'no value' : 'several values'}`);
+      throw new TypeError(
+        `the solver returned an Observable of ${values.length === 0 ? 'no value' : 'several values'}, but this task ` +
+          'must have exactly one result: emit one value, return an array, or use solveWith(pool) in place of run() or ' +
+          'run$(). A task also has only one result with remote(), with a journal of redelivered messages, and with ' +
+          'onOutcome but no processResult',
+      );
     }),
     observeOn(asapScheduler),
   );
