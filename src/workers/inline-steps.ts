@@ -12,7 +12,7 @@ const VIRTUAL_SLICE_MS = 1_000;
 /** A clock that gains or loses more than this against the real time counts as virtual. */
 const MAX_DRIFT_MS = 10;
 
-/** Runs the steps of a pool's inline workers in order, and yields once they have blocked the event loop for a slice. */
+/** Runs steps of an inline pool in order, and yields once they have blocked the event loop for a slice. */
 export class InlineSteps {
   private readonly steps = new ArrayQueue<() => void>();
   /** The real time and that of the clock at the first step since a real timer last fired. */
@@ -25,9 +25,16 @@ export class InlineSteps {
     this.clock = clock;
   }
 
+  /** Runs a step after the current synchronous code. */
   schedule(step: () => void): void {
     this.steps.push(step);
     runSoon(this.runNext);
+  }
+
+  /** Runs a step at once, unless the slice is over. */
+  run(step: () => void): void {
+    this.steps.push(step);
+    this.runNext();
   }
 
   private readonly runNext = (): void => {

@@ -17,6 +17,10 @@ function* numbers(): Generator<number> {
 const block = (ms: number): unknown => Atomics.wait(new Int32Array(new SharedArrayBuffer(4)), 0, 0, ms);
 const echo = inlineWorker((n: number) => n);
 
+function refuse(): never {
+  throw new Error('no priority');
+}
+
 describe('an endless job on inline workers lets a timer fire', () => {
   /** Returns a function that is true until a timer has fired. A starved test cannot time out, so it throws instead. */
   function untilTimer(): () => boolean {
@@ -43,6 +47,24 @@ describe('an endless job on inline workers lets a timer fire', () => {
   ])('with %s', async (_, solve: () => unknown) => {
     const results$ = workerPool({ scheduler: numbers, worker: inlineWorker(solve), size: 2, queueCapacity: 8 });
     expect(await lastValueFrom(results$.pipe(takeWhile(untilTimer()), count()))).toBeGreaterThan(0);
+  });
+
+  describe.each([
+    ['repeats', { distinct: () => 'same' }],
+    ['tasks that fail before they start', { priority: refuse, deadLetters() {}, maxFailuresInARow: Infinity }],
+  ])('with only %s, which need no worker', (_, options) => {
+    function* whileWaiting(): Generator<number> {
+      for (const isWaiting = untilTimer(); isWaiting();) yield 1;
+    }
+
+    it.each([
+      ['an iterable', whileWaiting],
+      ['a stream', () => ReadableStream.from(whileWaiting())],
+      ['a pipe', () => pullFrom(whileWaiting)],
+    ])('from %s', async (_, open) => {
+      const results$ = workerPool({ scheduler: open(), worker: echo, queueCapacity: 8, ...options });
+      expect(await lastValueFrom(results$.pipe(count()))).toBe('distinct' in options ? 1 : 0);
+    });
   });
 
   it('while the date stands still', async () => {
