@@ -7,7 +7,11 @@ import { decodeValue } from '../storage/outcome-codec.js';
 import type { OutcomeRow } from '../storage/schema.js';
 
 /** Claims or releases the value of a stored outcome's task, if the job has the option `distinct`. */
-export function updateClaim({ distinct, serializer }: Checkpoint, action: 'claim' | 'release', row: OutcomeRow): void {
+export function updateDistinct(
+  { distinct, serializer }: Checkpoint,
+  action: 'claim' | 'release',
+  row: OutcomeRow,
+): void {
   // A repeat is stored as done by the worker 0. It claims nothing, because the first task may not have finished.
   if (!distinct || (row.status === 'done' && row.worker === 0)) return;
   // If the user's function throws for a task, that task has failed without a value.
