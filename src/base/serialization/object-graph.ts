@@ -1,5 +1,6 @@
 // Inspects values as structured clone sees them: the classes of their objects, their members and their size.
 
+import { sumOf } from '../../utils/arithmetic.js';
 import { isObject } from '../../utils/is-object.js';
 import { binaryBytes, countSharedOnce, platformClassOf, primitiveBytes } from './byte-size.js';
 
@@ -64,11 +65,7 @@ export function isEmptyInstance(object: object): boolean {
 }
 
 /** Marks the shared memory among these objects as known to this thread. Returns the size of what was new. */
-export function countNewSharedMemory(objects: Set<object>): number {
-  let bytes = 0;
-  for (const object of objects) bytes += countSharedOnce(object);
-  return bytes;
-}
+export const countNewSharedMemory = (objects: Set<object>): number => sumOf(objects, countSharedOnce);
 
 /** Returns a value in which some objects are replaced. Its containers are copied, and added to `replacements`. */
 export function substitute(value: unknown, replacements: Map<unknown, unknown>): unknown {

@@ -41,9 +41,9 @@ export function checkDistinct(args: RunArguments): void {
   const use = (name: string, file: string | number, kind: FileUse['kind'] = 'option'): void => {
     const identity = identityOf(file);
     if (identity === undefined) return;
-    const first = firstUses.get(identity);
-    if (!first) firstUses.set(identity, { name, kind });
-    if (!first || kind in OVERWRITE_REASONS) return;
+    const current = { name, kind };
+    const first = firstUses.getOrInsert(identity, current);
+    if (first === current || kind in OVERWRITE_REASONS) return;
     const isRead = first.kind in OVERWRITE_REASONS;
     // Two writers are allowed if they share a pipe, or if they are stdout and stderr, which after `2>&1` share their
     // file offset. The streams come before the options, so if this use is a stream, the other writer is one too.

@@ -15,10 +15,6 @@ export class NumberSet implements Iterable<number> {
    */
   private readonly pages = new Map<number, number[]>();
 
-  get isEmpty(): boolean {
-    return this.pages.size === 0;
-  }
-
   has(number: number): boolean {
     return countUpTo(this.pages.get(pageOf(number)) ?? [], number) % 2 === 1;
   }

@@ -25,10 +25,9 @@ it('has the numbers of a plain Set after any changes, in ascending order and in 
       const numbers = NUMBERS.filter((number) => model.has(number));
       const firsts = numbers.filter((number) => !model.has(number - 1));
       const lasts = numbers.filter((number) => !model.has(number + 1));
-      expect([[...set], NUMBERS.filter((number) => set.has(number)), set.isEmpty, set.ranges()]).toEqual([
+      expect([[...set], NUMBERS.filter((number) => set.has(number)), set.ranges()]).toEqual([
         numbers,
         numbers,
-        model.size === 0,
         firsts.map((start, at) => [start, lasts[at]]),
       ]);
     }
