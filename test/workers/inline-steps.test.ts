@@ -3,7 +3,7 @@
 import { mock } from 'node:test';
 import { createPool, pullFrom, solveWith, workerPool } from 'rearguard';
 import { inlineWorker } from 'rearguard/testing';
-import { count, lastValueFrom, takeUntil, takeWhile, timer } from 'rxjs';
+import { count, lastValueFrom, Subject, takeUntil, takeWhile, timer, toArray } from 'rxjs';
 import { TestScheduler } from 'rxjs/testing';
 import { afterEach, describe, expect, it, onTestFinished, vi } from 'vitest';
 import { pass } from '../support/fake-time.js';
@@ -78,6 +78,20 @@ describe('an endless job on inline workers lets a timer fire', () => {
     const isWaiting = untilTimer();
     for (let n = 0; isWaiting(); n++) expect(await pool.run(n)).toBe(n);
   });
+});
+
+it('a blocked event loop does not make a Subject overflow while the pool has room', async () => {
+  await using pool = createPool(echo, { size: 2 });
+  const tasks$ = new Subject<number>();
+  const results$ = pullFrom(tasks$, { overflow: { strategy: 'drop-newest', limit: 10 } }).pipe(
+    solveWith(pool, { distinct: (n) => n }),
+  );
+  const results = lastValueFrom(results$.pipe(toArray()));
+  block(150);
+  for (let repeat = 0; repeat < 50; repeat++) tasks$.next(1);
+  tasks$.next(2);
+  tasks$.complete();
+  expect((await results).sort()).toEqual([1, 2]);
 });
 
 describe('a job that blocks for more than a slice', () => {
