@@ -1,9 +1,9 @@
 // Inline workers let timers fire, and still follow virtual time.
 
 import { mock } from 'node:test';
-import { createPool, pullFrom, solveWith, workerPool } from 'rearguard';
+import { createPool, fromDemand, pullFrom, solveWith, workerPool } from 'rearguard';
 import { inlineWorker } from 'rearguard/testing';
-import { count, lastValueFrom, Subject, takeUntil, takeWhile, timer, toArray } from 'rxjs';
+import { count, lastValueFrom, merge, type Observable, Subject, takeUntil, takeWhile, timer, toArray } from 'rxjs';
 import { TestScheduler } from 'rxjs/testing';
 import { afterEach, describe, expect, it, onTestFinished, vi } from 'vitest';
 import { pass } from '../support/fake-time.js';
@@ -80,18 +80,50 @@ describe('an endless job on inline workers lets a timer fire', () => {
   });
 });
 
-it('a blocked event loop does not make a Subject overflow while the pool has room', async () => {
-  await using pool = createPool(echo, { size: 2 });
-  const tasks$ = new Subject<number>();
-  const results$ = pullFrom(tasks$, { overflow: { strategy: 'drop-newest', limit: 10 } }).pipe(
-    solveWith(pool, { distinct: (n) => n }),
-  );
-  const results = lastValueFrom(results$.pipe(toArray()));
-  block(150);
-  for (let repeat = 0; repeat < 50; repeat++) tasks$.next(1);
-  tasks$.next(2);
-  tasks$.complete();
-  expect((await results).sort()).toEqual([1, 2]);
+describe('a blocked event loop does not make a Subject overflow while the pool has room', () => {
+  const overflow = { strategy: 'drop-newest', limit: 10 } as const;
+
+  it.each([
+    ['alone', (live$: Observable<number>) => pullFrom(live$, { overflow })],
+    [
+      'in fromDemand',
+      (live$: Observable<number>) =>
+        pullFrom(
+          fromDemand(() => live$),
+          { overflow },
+        ),
+    ],
+  ])('%s', async (_, open) => {
+    await using pool = createPool(echo, { size: 2 });
+    const live$ = new Subject<number>();
+    const results = lastValueFrom(open(live$).pipe(solveWith(pool, { distinct: (n) => n }), toArray()));
+    block(150);
+    for (let repeat = 0; repeat < 5_000; repeat++) live$.next(1);
+    live$.next(2);
+    live$.complete();
+    expect((await results).sort()).toEqual([1, 2]);
+  });
+
+  it('in a merge, if it begins after another source', async () => {
+    await using pool = createPool(echo, { size: 2, queueCapacity: 8 });
+    const [early$, live$] = [new Subject<number>(), new Subject<number>()];
+    const tasks$ = merge(early$, pullFrom(live$, { overflow }));
+    const results = lastValueFrom(tasks$.pipe(solveWith(pool, { distinct: (n) => n }), toArray()));
+    /** Leaves the pool time to take each value, without a turn of the event loop. */
+    async function sendRepeats(to$: Subject<number>): Promise<void> {
+      for (let repeat = 0; repeat < 100; repeat++) {
+        to$.next(1);
+        for (let microtask = 0; microtask < 20; microtask++) await undefined;
+      }
+    }
+    block(150);
+    await sendRepeats(early$);
+    early$.complete();
+    await sendRepeats(live$);
+    live$.next(2);
+    live$.complete();
+    expect((await results).sort()).toEqual([1, 2]);
+  });
 });
 
 describe('a job that blocks for more than a slice', () => {
