@@ -11,3 +11,8 @@ export function sumOf<V>(values: Iterable<V>, amountOf: (value: V) => number): n
   for (const value of values) sum += amountOf(value);
   return sum;
 }
+
+/** Adds an amount to the total of a key, which begins at 0. */
+export function addTo<K>(totals: Map<K, number>, key: K, amount: number): void {
+  totals.set(key, (totals.get(key) ?? 0) + amount);
+}

@@ -8,6 +8,7 @@ import { filter, noop, type Observable, type Subscription, take } from 'rxjs';
 import { statOf } from '../../../base/platform/node/file-status.js';
 import { TaskError } from '../../../errors.js';
 import type { FailedAttempt } from '../../../task.js';
+import { addTo } from '../../../utils/arithmetic.js';
 import { escapeControls, truncate } from '../../../utils/describe.js';
 import { errorLocation, withLocation } from '../../report/error-location.js';
 import { number } from '../../terminal/format.js';
@@ -162,7 +163,7 @@ export class Failures {
     // A journal may replay a failure before the first input.
     this.begin();
     const text = taskLine(task);
-    this.listed?.set(text, (this.listed.get(text) ?? 0) + 1);
+    if (this.listed) addTo(this.listed, text, 1);
     // A task may hold secrets, so only a terminal shows it. A log gets its place alone.
     const shown = this.terminal.stderr.isTTY ? `: ${truncate(text, MAX_TEXT_LENGTH)}` : '';
     return this.add(placeOf(error) + shown, error, deadLetterLine(text, error, attempts));
