@@ -11,10 +11,22 @@ export class TaskKeys {
   private readonly children = new Map<number, TaskKey>();
   /** The values of the option `id` among `pulled`, to detect a repeated one. */
   private readonly ids = new Set<TaskKey['value']>();
+  /** The ids that have entered the pool since the last commit, in their order, if the run records that. */
+  private readonly arrivals: TaskKey['value'][] | undefined;
+
+  constructor(recordsArrivals: boolean) {
+    this.arrivals = recordsArrivals ? [] : undefined;
+  }
 
   addPulled(index: number, key: TaskKey): void {
     this.pulled.set(index, key);
-    if (key.kind === 'id') this.ids.add(key.value);
+    if (key.kind !== 'id') return;
+    this.ids.add(key.value);
+    this.arrivals?.push(key.value);
+  }
+
+  takeArrivals(): TaskKey['value'][] {
+    return this.arrivals?.splice(0) ?? [];
   }
 
   addChild(task: Task, child: number): void {

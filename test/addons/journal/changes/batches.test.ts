@@ -219,6 +219,17 @@ describe('before a pool with a journal', () => {
     expect(await resultsOf([before, after, after], { replay: 'results' })).toEqual(['0,1', result, result]);
   });
 
+  it.each([true, false])('replaces the replayed batches whose rows are regrouped: ordered %s', async (ordered) => {
+    const regrouped = withIds(0, 1, 2, 3, 4);
+    const results = await resultsOf([withIds(1, 2, 3, 4), regrouped, regrouped], { replay: 'results' }, { ordered });
+    expect(results).toEqual(['1,2 3,4', '0,1 2,3 4', '0,1 2,3 4']);
+  });
+
+  it('refuses regrouped rows with skipChangedTasks, where the input may lack the others', async () => {
+    const results = resultsOf([withIds(1, 2), withIds(0, 1)], { replay: 'results', skipChangedTasks: true });
+    await expect(results).rejects.toThrow('shares values with a stored batch, so they would count twice');
+  });
+
   it('refuses a replaced batch that comes again later, as a first run would', async () => {
     const inputs = [withIds(0), withIds(0, 1, 2, 3, 0)];
     await expect(resultsOf(inputs, { replay: 'results' })).rejects.toThrow('two tasks have the id "0"');

@@ -117,8 +117,8 @@ describe('disk errors', () => {
       ['another database', (path) => sql(path, 'PRAGMA application_id = 0'), 'is not a rearguard journal'],
       [
         'a newer format',
-        (path) => sql(path, 'PRAGMA user_version = 8'),
-        'has format 8, and this version of rearguard reads 7',
+        (path) => sql(path, 'PRAGMA user_version = 9'),
+        'has format 9, and this version of rearguard reads 8',
       ],
     ])('%s', async (_, change, message) => {
       const { run, path } = job({ scheduler });

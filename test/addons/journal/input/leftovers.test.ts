@@ -1,0 +1,146 @@
+// What a run does with the outcomes and child tasks whose tasks its scheduler does not produce.
+import { join } from 'node:path';
+import { type SolveOptions, saveWith, solveWith, TooManyFailuresError, workerPool } from 'rearguard';
+import { type FileJournalOptions, fileJournal, readJournal } from 'rearguard/journal';
+import { inlineWorker, type Solve } from 'rearguard/testing';
+import { NEVER, noop, Subject, startWith, take } from 'rxjs';
+import { describe, expect, it } from 'vitest';
+import { fakeTimeForEach, passUntil, wait } from '../../../support/fake-time.js';
+import { folder, saving } from '../../../support/journaled.js';
+import { all } from '../../../support/pools.js';
+import { warnings } from '../../../support/warnings.js';
+
+fakeTimeForEach();
+
+const ROWS = [0, 1, 2, 3, 4, 5];
+const FULL = new Error('the disk is full');
+const echo = (row: number) => row;
+/** The later a row comes, the sooner it finishes, so the journal stores them in reverse. */
+const backwards = (row: number) => wait(100 - 10 * row).then(() => row);
+const ORDERED = { ordered: true, size: 1, concurrencyPerWorker: 8 };
+
+describe.each(['results', 'none'] as const)('an ordered job with replay: %s', (replay) => {
+  it.each([0, 2])('emits its stored results in order if a Subject has repeated %i tasks at the stop', async (count) => {
+    warnings();
+    const journal = fileJournal(join(folder(), 'job.journal'), { id: String, replay });
+    const options = { worker: inlineWorker(backwards), journal, ...ORDERED };
+    const unsaved$ = workerPool({ scheduler: ROWS, ...options }).pipe(saveWith(() => Promise.reject(FULL)));
+    await expect(passUntil(all(unsaved$))).rejects.toBe(FULL);
+
+    const rows$ = new Subject<number>();
+    const pool$ = workerPool({ scheduler: rows$, ...options });
+    const saved = all(pool$.pipe(saving()));
+    for (const row of ROWS.slice(0, count)) rows$.next(row);
+    await passUntil(wait(10));
+    pool$.drain();
+    expect(await passUntil(saved)).toEqual(ROWS);
+  });
+});
+
+describe('an ordered job with stored child tasks', () => {
+  const solve: Solve<number, number> = (row, { enqueue }) => {
+    for (const child of row === 0 ? ROWS.slice(1) : []) enqueue(child);
+    return backwards(row);
+  };
+  const newOptions = () => ({
+    worker: inlineWorker(solve),
+    journal: fileJournal(join(folder(), 'job.journal'), { id: String, replay: 'results' }),
+    ...ORDERED,
+  });
+
+  it('replays them in the order of the first run', async () => {
+    const rows$ = workerPool({ scheduler: [0], ...newOptions() });
+    expect([await passUntil(all(rows$)), await passUntil(all(rows$))]).toEqual([ROWS, ROWS]);
+  });
+
+  it('runs them although its input never ends', async () => {
+    const options = newOptions();
+    await passUntil(all(workerPool({ scheduler: [0], ...options }).pipe(take(1))));
+    const rows$ = workerPool({ scheduler: NEVER.pipe(startWith(0)), ...options });
+    expect(await passUntil(all(rows$.pipe(take(ROWS.length))))).toEqual(ROWS);
+  });
+});
+
+describe('a journal behind one that does not replay', () => {
+  interface Second extends SolveOptions<number, number> {
+    concurrencyPerWorker?: number;
+    solve?: Solve<number, number>;
+    retryFailed?: FileJournalOptions['retryFailed'];
+    /** The save of this row fails. */
+    badRow?: number;
+    rows?: number[];
+  }
+
+  function newJob(replay: FileJournalOptions['replay'] = 'results') {
+    warnings();
+    const home = folder();
+    const path = join(home, 'second');
+    /** Returns what a run has saved, and its error. */
+    async function run({ solve = echo, retryFailed, badRow, rows = ROWS, ...options }: Second = {}) {
+      const saved: unknown[] = [];
+      const first = fileJournal(join(home, 'first'), { id: String, replay: 'none' });
+      const journal = fileJournal(path, { id: String, replay, retryFailed });
+      const saved$ = workerPool({ scheduler: rows, worker: inlineWorker(echo), journal: first, ...ORDERED }).pipe(
+        solveWith(inlineWorker(solve), { journal, outcomes: true, size: 1, concurrencyPerWorker: 8, ...options }),
+        saveWith(({ task, result, error }) => {
+          if (task === badRow) throw FULL;
+          saved.push(error ? `${task} failed` : result);
+        }),
+      );
+      await passUntil(saved$.forEach(noop).catch((error) => saved.push(error)));
+      return saved;
+    }
+    return { run, summary: () => passUntil(readJournal(path).summary()) };
+  }
+  const downFrom = (first: number) => (row: number) => (row < first ? row : Promise.reject(new Error('status 503')));
+  const failsOnTwo = (row: number) => (row === 2 ? Promise.reject(new Error('status 503')) : row);
+
+  it('replays ordered results before the tasks that once came after them', async () => {
+    const { run } = newJob();
+    expect(await run({ solve: backwards, ordered: true, badRow: 3 })).toEqual([0, 1, 2, FULL]);
+    expect(await run({ ordered: true, rows: [...ROWS, 6] })).toEqual([...ROWS, 6]);
+    expect(await run({ ordered: true })).toEqual([...ROWS, 6]);
+  });
+
+  it('saves ordered results in order, although the first journal no longer sends their tasks', async () => {
+    const { run } = newJob('none');
+    await run({ solve: backwards, ordered: true, badRow: 1 });
+    await run({ ordered: true, badRow: 2 });
+    expect(await run({ ordered: true, rows: [...ROWS, 6] })).toEqual([2, 3, 4, 5, 6]);
+  });
+
+  it('keeps the failures of an outage, and retries them with retryFailed', async () => {
+    const { run } = newJob();
+    const stopped = await run({ solve: downFrom(2), maxFailuresInARow: 3, ordered: true, concurrencyPerWorker: 1 });
+    expect(stopped).toEqual([0, 1, '2 failed', '3 failed', expect.any(TooManyFailuresError)]);
+    expect(await run({ ordered: true })).toEqual([0, 1, '2 failed', '3 failed', 4, 5]);
+    expect(await run({ ordered: true, retryFailed: true })).toEqual(ROWS);
+  });
+
+  it.each(['results', 'none'] as const)(
+    'retries a saved failure from its own copy, with replay: %s',
+    async (replay) => {
+      const { run, summary } = newJob(replay);
+      await run({ solve: failsOnTwo });
+      expect((await run({ retryFailed: true })).toSorted()).toEqual(replay === 'none' ? [2] : ROWS);
+      expect(await summary()).toMatchObject({ done: ROWS.length, failed: 0 });
+    },
+  );
+
+  it('runs a retried task once if a new task overtakes it', async () => {
+    const { run } = newJob();
+    await run({ solve: failsOnTwo, ordered: true, badRow: 2 });
+    const saved = await run({ ordered: true, retryFailed: true, rows: [9, ...ROWS] });
+    expect(saved.toSorted()).toEqual([...ROWS, 9]);
+  });
+
+  it('gives the rows of a failed generator again', async () => {
+    function* solve(row: number) {
+      yield row;
+      throw new Error('the file is cut short');
+    }
+    const { run } = newJob();
+    const expected = [1, '1 failed'];
+    expect([await run({ solve, rows: [1] }), await run({ solve, rows: [1] })]).toEqual([expected, expected]);
+  });
+});
