@@ -9,6 +9,18 @@ export const KNOWN_PLANS: Record<string, Sketch> = {
     pages: { 4: { ms: 7 } },
     earlierRuns: [{ stop: { how: 'Ctrl-C', on: 'read', afterMs: 0 } }],
   },
+  'Ctrl-C drops a message that waits for its first delivery': {
+    options: { journal: { id: true, replay: 'results', duplicateIds: 'redelivered' }, onOutcome: true },
+    input: ['5', '2', '2'],
+    pages: { 2: { ms: 30 } },
+    earlierRuns: [{ stop: { how: 'Ctrl-C' } }],
+  },
+  'a stop comes before a Subject has repeated its tasks, in another order': {
+    source: 'Subject',
+    options: { journal: { id: true, replay: 'results' }, ordered: true },
+    input: ['4', '5b'],
+    earlierRuns: [{}, { stop: { how: 'cancel', on: 'read' }, isReversed: true }],
+  },
   'drain() comes while a message waits for its first delivery': {
     source: 'from',
     options: { journal: { id: true, replay: 'results', duplicateIds: 'redelivered' } },
