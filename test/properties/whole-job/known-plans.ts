@@ -79,6 +79,15 @@ export const KNOWN_PLANS: Record<string, Sketch> = {
     mend: { page: 0, how: 'corrected', from: 1 },
     pages: { 0: { fails: 'always' } },
   },
+  'the copy of a failed message runs again, after a later task with its key': {
+    options: {
+      journal: { id: true, replay: 'none', retryFailed: 'in the last run', duplicateIds: 'redelivered' },
+      key: true,
+      deadLetters: true,
+    },
+    input: ['5b', '1', '1', '4'],
+    pages: { 1: { fails: 'always' } },
+  },
   'a failed task is removed': {
     options: { journal: { id: true, replay: 'results' }, deadLetters: true },
     input: ['0', '3'],
