@@ -27,6 +27,7 @@ export async function check(plan: Plan): Promise<boolean> {
       const timers = await inVirtualTime(() => run.toEnd(program).then(() => vi.getTimerCount()));
       if (run.index === 0 && run.error instanceof OptionError && run.lines('started').length === 0) return false;
       expect(timers, 'nothing is left running').toBe(0);
+      if (isRefusedForRegrouping(run)) break;
       run.stored = outcomesIn(join(run.nextHome, 'job'));
       for (const promise of PROMISES) promise(run, earlier);
     }
@@ -38,6 +39,10 @@ export async function check(plan: Plan): Promise<boolean> {
     rmSync(home, { recursive: true });
   }
 }
+
+/** The message tells the user to start again, so the plan ends here: "When batch comes before the pool". */
+const isRefusedForRegrouping = ({ plan, error }: Run): boolean =>
+  Boolean(plan.options.journal?.skipChangedTasks && error?.message.includes('are now grouped differently'));
 
 /** A batch has no name, and is left out. A kill may come before the journal has its tables. */
 function outcomesIn(journal: string): string[] {

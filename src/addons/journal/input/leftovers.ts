@@ -30,8 +30,14 @@ export class Leftovers {
   /** The passed ids that have no outcome. */
   private readonly passedUnfinished = new Set<string>();
   private hasPassedAll = false;
+  /** The failures that `retryNext` has yet to look at. Undefined after the last. */
+  private failures: Iterator<number, undefined> | undefined;
+  private readonly hasCredit: () => boolean;
 
-  constructor(run: JournalRun, replay: Replay, filter: TaskFilter) {
+  /** @param hasCredit - whether the pool wants another task */
+  constructor(run: JournalRun, replay: Replay, filter: TaskFilter, hasCredit: () => boolean) {
+    this.hasCredit = hasCredit;
+    this.failures = run.earlier.seqs(FAILED | AWAITED);
     this.run = run;
     this.replay = replay;
     this.filter = filter;
@@ -50,6 +56,15 @@ export class Leftovers {
   get areChildrenDue(): boolean {
     const { earlier, options, hasChildTasks } = this.run;
     return options.ordered && this.hasChildren && (!hasChildTasks || earlier.count(PENDING, CHILD | RETRIED) === 0);
+  }
+
+  /**
+   * A part does not send the task of a saved failure again, and may never end. So an unordered stream retries those
+   * failures as soon as a task has shown that its input is a part.
+   */
+  get areRetriesDue(): boolean {
+    const { ordered, outcomes } = this.run.options;
+    return this.filter.isInputPart && this.failures !== undefined && !!outcomes && !ordered;
   }
 
   /** Whether an outcome has yet to be replayed, or a failure to be retried. */
@@ -105,6 +120,13 @@ export class Leftovers {
     }
   }
 
+  *retryNext(): Steps {
+    const seq = this.failures?.next().value;
+    if (seq === undefined) this.failures = undefined;
+    else yield* this.retry(seq);
+    yield;
+  }
+
   /** Whether leftovers may belong before a task, because its source leaves out the tasks whose results are saved. */
   mayPrecede(task: unknown): boolean {
     return this.run.plan.recordsArrivals && isOfPart(task) && !this.hasPassedAll && this.hasOutcomes;
@@ -158,11 +180,19 @@ export class Leftovers {
   /** Replays an outcome that is pending. If the input is a part, a failure that has to run again does so instead. */
   private *emitWithoutTask(seq: number, isPart: boolean): Steps {
     const { run, filter, replay } = this;
+    if (isPart) yield* this.retry(seq);
     const isLeftOut = !isPart && run.earlier.has(seq, RETRIED);
     if (isLeftOut || !this.isOutstanding(seq)) return;
-    const row = run.journal.outcome(seq) as OutcomeRow;
-    const isRetried = isPart && filter.retryStored(row);
-    if (!isRetried) filter.restore(replay.takeOne(row));
+    filter.restore(replay.takeOne(run.journal.outcome(seq) as OutcomeRow));
     yield* replay.waitForConsumer();
+  }
+
+  /** If an outcome is a failure that has to run again, and its task has not come, executes the stored task. */
+  private *retry(seq: number): Steps {
+    const { run, filter } = this;
+    if (!run.earlier.has(seq, AWAITED) || !filter.isRetried(seq)) return;
+    while (!this.hasCredit()) yield 'wait';
+    filter.retryStored(run.journal.outcome(seq) as OutcomeRow);
+    yield;
   }
 }

@@ -225,9 +225,25 @@ describe('before a pool with a journal', () => {
     expect(results).toEqual(['1,2 3,4', '0,1 2,3 4', '0,1 2,3 4']);
   });
 
-  it('refuses regrouped rows with skipChangedTasks, where the input may lack the others', async () => {
-    const results = resultsOf([withIds(1, 2), withIds(0, 1)], { replay: 'results', skipChangedTasks: true });
-    await expect(results).rejects.toThrow('shares values with a stored batch, so they would count twice');
+  describe('with skipChangedTasks, where the input may lack some rows of a replayed batch', () => {
+    const options = { replay: 'results', skipChangedTasks: true } as const;
+
+    it('refuses regrouped rows', async () => {
+      await expect(resultsOf([withIds(1, 2), withIds(0, 1)], options)).rejects.toThrow('would count twice');
+    });
+
+    it('keeps all results if the input ends within that batch', async () => {
+      expect(await resultsOf([withIds(0, 1, 2, 3), withIds(0, 1, 2), []], options)).toEqual(Array(3).fill('0,1 2,3'));
+    });
+  });
+
+  it.each([false, true])('takes no row for regrouped that only shares an id: skipChangedTasks %s', async (skips) => {
+    const lines = [0, 1, 1, 2].map((id, seen) => ({ id, seen }));
+    const path = join(folder(), 'job.journal');
+    const options = { replay: 'results', skipChangedTasks: skips } as const;
+    const [first] = await resultsOf([lines], options, { ordered: true, path });
+    sql(path, "DELETE FROM outcomes WHERE id = '0'");
+    expect(await resultsOf([lines], options, { ordered: true, path })).toEqual([first]);
   });
 
   it('refuses a replaced batch that comes again later, as a first run would', async () => {

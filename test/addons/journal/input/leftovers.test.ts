@@ -64,11 +64,12 @@ describe('an ordered job with stored child tasks', () => {
 describe('a journal behind one that does not replay', () => {
   interface Second extends SolveOptions<number, number> {
     concurrencyPerWorker?: number;
+    queueCapacity?: number;
     solve?: Solve<number, number>;
     retryFailed?: FileJournalOptions['retryFailed'];
     /** The save of this row fails. */
     badRow?: number;
-    rows?: number[];
+    rows?: number[] | Subject<number>;
   }
 
   function newJob(replay: FileJournalOptions['replay'] = 'results') {
@@ -126,6 +127,32 @@ describe('a journal behind one that does not replay', () => {
       expect(await summary()).toMatchObject({ done: ROWS.length, failed: 0 });
     },
   );
+
+  it('retries saved failures although the input has not ended', async () => {
+    const { run } = newJob('none');
+    await run({ solve: failsOnTwo });
+    const rows = new Subject<number>();
+    setTimeout(() => rows.next(6), 100);
+    const solve = (row: number) => {
+      if (row === 2) rows.complete();
+      return row;
+    };
+    expect(await run({ solve, rows, retryFailed: true })).toEqual([6, 2]);
+  });
+
+  it.each([false, true])('reads saved failures only as the pool has room for them: ordered %s', async (ordered) => {
+    const { run } = newJob('none');
+    await run({ solve: downFrom(0), ordered });
+    let queued = 0;
+    let most = 0;
+    const key = () => ++queued;
+    const solve = (row: number) => {
+      most = Math.max(most, queued--);
+      return backwards(row);
+    };
+    const saved = await run({ solve, key, ordered, retryFailed: true, queueCapacity: 1, concurrencyPerWorker: 1 });
+    expect([saved, most <= 2]).toEqual([ROWS, true]);
+  });
 
   it('runs a retried task once if a new task overtakes it', async () => {
     const { run } = newJob();
