@@ -36,12 +36,12 @@ export class Leftovers {
 
   /** @param hasCredit - whether the pool wants another task */
   constructor(run: JournalRun, replay: Replay, filter: TaskFilter, hasCredit: () => boolean) {
-    this.hasCredit = hasCredit;
-    this.failures = run.earlier.seqs(FAILED | AWAITED);
     this.run = run;
     this.replay = replay;
     this.filter = filter;
+    this.hasCredit = hasCredit;
     this.arrivals = run.journal.arrivals();
+    this.failures = run.earlier.seqs(FAILED | AWAITED);
   }
 
   /** Whether the child tasks of earlier runs, and their outcomes, have yet to be passed on. */
@@ -151,8 +151,8 @@ export class Leftovers {
    * @param isPart - the input leaves out saved tasks, so a failed task that it lacks may still be a part of the job
    */
   *emitRest(isPart: boolean): Steps {
-    const { earlier, options } = this.run;
-    if (options.ordered) yield* this.emitInOrderOfArrival(isPart);
+    const { earlier, plan } = this.run;
+    if (plan.recordsArrivals) yield* this.emitInOrderOfArrival(isPart);
     for (const seq of isPart ? earlier.seqs(FAILED | AWAITED) : []) yield* this.emitWithoutTask(seq, isPart);
     yield* this.emitOutcomes((row) => row.child === null);
     yield* this.emitChildren();
@@ -172,6 +172,7 @@ export class Leftovers {
     }
   }
 
+  /** Whether this run has yet to replay an outcome, or to retry it. */
   private isOutstanding(seq: number): boolean {
     const { earlier } = this.run;
     return earlier.has(seq, earlier.has(seq, RETRIED) ? AWAITED : PENDING);

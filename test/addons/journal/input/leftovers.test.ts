@@ -4,7 +4,7 @@ import { type SolveOptions, saveWith, solveWith, TooManyFailuresError, workerPoo
 import { type FileJournalOptions, fileJournal, readJournal } from 'rearguard/journal';
 import { inlineWorker, type Solve } from 'rearguard/testing';
 import { NEVER, noop, Subject, startWith, take } from 'rxjs';
-import { describe, expect, it } from 'vitest';
+import { describe, expect, it, vi } from 'vitest';
 import { fakeTimeForEach, passUntil, wait } from '../../../support/fake-time.js';
 import { folder, saving } from '../../../support/journaled.js';
 import { all } from '../../../support/pools.js';
@@ -35,6 +35,26 @@ describe.each(['results', 'none'] as const)('an ordered job with replay: %s', (r
     pool$.drain();
     expect(await passUntil(saved)).toEqual(ROWS);
   });
+});
+
+it('reports a stop that drops tasks behind a replay, even if the stop is repeated', async () => {
+  warnings();
+  const journal = fileJournal(join(folder(), 'job.journal'), { replay: 'none' });
+  const options = { worker: inlineWorker(echo), journal, ordered: true, size: 4, queueCapacity: 4 };
+  const upTo = (end: number) => (from: number) => ROWS.slice(from, end);
+  const unsaved$ = workerPool({ scheduler: upTo(5), ...options }).pipe(
+    saveWith(() => wait(9).then(() => Promise.reject(FULL))),
+  );
+  await expect(passUntil(all(unsaved$))).rejects.toBe(FULL);
+
+  const onInterrupted = vi.fn();
+  const pool$ = workerPool({ scheduler: upTo(6), ...options, onInterrupted });
+  const saved = all(pool$.pipe(saveWith((row) => wait(100).then(() => row))));
+  await passUntil(wait(10));
+  pool$.drain();
+  pool$.drain({ waiting: 'cancel' });
+  expect(await passUntil(saved)).toEqual(ROWS.slice(0, 5));
+  expect(onInterrupted).toHaveBeenCalledOnce();
 });
 
 describe('an ordered job with stored child tasks', () => {
