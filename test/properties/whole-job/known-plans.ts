@@ -40,6 +40,26 @@ export const KNOWN_PLANS: Record<string, Sketch> = {
     mend: { page: 1, how: 'removed', from: 1 },
     pages: { 1: { fails: 'always' } },
   },
+  'a stopped run stores a batch that overlaps an earlier one': {
+    input: ['0', '0b'],
+    source: 'Node stream',
+    batch: { count: 4, time: 5 },
+    options: { journal: { id: true, replay: 'results' } },
+    earlierRuns: [{}, { stop: { how: 'drain', on: 'read' }, isReversed: true }],
+  },
+  'a failed read cuts a regrouped batch short': {
+    source: 'Node stream',
+    options: { journal: { id: true, replay: 'results' } },
+    input: ['0', '1', '2b'],
+    batch: { count: 4, time: 5 },
+    earlierRuns: [{ isReversed: true }, { stop: { how: 'throw', on: 'read', skip: 2 } }],
+  },
+  'with skipChangedTasks, a regrouped run is killed': {
+    options: { journal: { id: true, replay: 'results', skipChangedTasks: true } },
+    input: ['3b', '4', '1b', '2', '3'],
+    batch: { count: 4, time: 5 },
+    earlierRuns: [{ isReversed: true }, {}],
+  },
   'with skipChangedTasks, the rows of a stored batch are regrouped': {
     options: { journal: { id: true, replay: 'results', skipChangedTasks: true } },
     input: ['4', '0'],
@@ -87,6 +107,13 @@ export const KNOWN_PLANS: Record<string, Sketch> = {
     },
     input: ['5b', '1', '1', '4'],
     pages: { 1: { fails: 'always' } },
+  },
+  'a failed generator runs again from its copy, after a new task with its key': {
+    pages: { 3: { rows: 1, fails: 'always' } },
+    input: ['3', '0'],
+    source: 'pool that does not replay',
+    options: { journal: { id: true, replay: 'results' }, key: true, outcomes: true },
+    earlierRuns: [{ stop: { skip: 2 } }, { lacks: 1 }],
   },
   'a failed task is removed': {
     options: { journal: { id: true, replay: 'results' }, deadLetters: true },

@@ -1,80 +1,91 @@
 // Where all results are replayed, the values that a new batch shares with a stored one would count twice.
+//
+// Most runs form the same batches again. So the values of the stored ones are indexed only when a batch differs, and
+// only for those whose tasks have not come by then.
 
 import { describeValue } from '../../../utils/describe.js';
 import { tryOr } from '../../../utils/try-or.js';
-import { isBatch } from '../../pool-api.js';
+import { isBatch, isTicketed } from '../../pool-api.js';
 import { AWAITED, FAILED } from '../earlier-outcomes.js';
+import type { Steps } from '../input/coroutine.js';
 import type { JournalRun } from '../run.js';
 import { decodeValue } from '../storage/outcome-codec.js';
-import type { TaskKey } from '../storage/schema.js';
 import { toText } from '../storage/values.js';
 import { isReplaceable } from './changed-tasks.js';
 
 /** Finds the stored batches whose values this run has grouped differently. */
 export class Regrouping {
   private readonly run: JournalRun;
-  private hasNewBatch = false;
-  /** The id of a stored batch that is replayed whole, although only some of its values came under that id. */
-  private cutBatch: TaskKey['value'] | undefined;
+  private hasIndex = false;
+  /** The stored batches that are replayed whole, although only some of their values came under their ids. */
+  private readonly cut = new Set<number>();
 
   constructor(run: JournalRun) {
     this.run = run;
   }
 
-  /**
-   * Notes a task that is about to run. Returns the stored batches that it replaces, because it has the values that gave
-   * them their ids.
-   *
-   * @throws JournalError: it may share values with a result that cannot be replaced.
-   */
-  execute(task: unknown, key: TaskKey): number[] {
-    const { journal, earlier, plan, settings } = this.run;
-    if (!this.appliesTo(task)) return [];
-    this.hasNewBatch = true;
-    this.check();
-    const replaced = new Set<number>();
-    for (const value of earlier.count(AWAITED) > 0 ? task : []) {
-      const id = tryOr(() => String(settings.id?.([value])));
-      const seq = id === undefined || id === key.value ? undefined : journal.find({ kind: 'id', value: id });
-      if (seq === undefined || !earlier.has(seq, AWAITED) || !this.isAmongStored(value, seq)) continue;
-      // With `skipChangedTasks`, the input may lack its other values.
-      if (plan.changedTask !== 'keep' && isReplaceable(seq, this.run)) replaced.add(seq);
-      else if (!earlier.has(seq, FAILED)) throw this.errorFor(id);
+  /** Whether `index` has to run before this task is filtered. It may have a ticket. */
+  needsIndex(task: unknown): boolean {
+    const { journal, earlier, tracker, incremental, settings } = this.run;
+    const batch = isTicketed(task) ? task.value : task;
+    if (this.hasIndex || !tracker.replaysAll || incremental || !isBatch(batch)) return false;
+    const isStored = (): boolean => {
+      const seq = journal.find({ kind: 'id', value: String(settings.id?.(batch)) });
+      return seq !== undefined && journal.taskOf(seq) === this.textOf(batch);
+    };
+    return earlier.count(AWAITED) > 0 && !tryOr(isStored);
+  }
+
+  *index(): Steps {
+    for (const seq of this.run.earlier.seqs(AWAITED)) {
+      this.run.journal.indexTexts(seq, this.storedTexts(seq));
+      yield;
     }
-    return [...replaced];
+    this.hasIndex = true;
   }
 
-  /** Notes a task whose stored result `seq` is kept. Only with `skipChangedTasks` can that have more values. */
-  skip(task: unknown, key: TaskKey, seq: number): void {
-    const isUncompared = this.run.plan.changedTask === 'keep' && this.appliesTo(task);
-    if (isUncompared && this.storedValues(seq).length > task.length) this.cutBatch = key.value;
+  /**
+   * Returns the other stored batches that a task replaces, because it shares values with them.
+   *
+   * @param kept - the `seq` of its own outcome, unless it is about to run
+   * @throws JournalError: it shares values with a result that cannot be replaced.
+   */
+  replacedBy(task: unknown, kept: number | undefined): number[] {
+    const { journal, earlier, plan } = this.run;
+    if (!this.hasIndex || !isBatch(task)) return [];
+    if (kept !== undefined && this.storedTexts(kept).length > task.length) this.cut.add(kept);
+    const texts = new Set(tryOr(() => this.textsOf(task)));
+    return journal.findByTexts([...texts]).filter((seq) => {
+      const isUnclaimed = seq !== kept && (earlier.has(seq, AWAITED) || this.cut.has(seq));
+      if (!isUnclaimed || !this.storedTexts(seq).some((text) => texts.has(text))) return false;
+      // With `skipChangedTasks`, the input may lack the other values of that batch.
+      if (plan.changedTask !== 'keep' && isReplaceable(seq, this.run)) return true;
+      if (earlier.has(seq, FAILED)) return false;
+      throw this.run.error(
+        `the values of the stored batch with the id ${describeValue(journal.outcome(seq)?.id)} are now grouped ` +
+          'differently, so some would count twice. To run changed batches again, set incremental (--incremental) and ' +
+          'remove skipChangedTasks. To start again, delete the journal',
+      );
+    });
   }
 
-  /** @throws JournalError: the values that a cut batch lacks may have come in a new one. */
-  check(): void {
-    if (this.hasNewBatch && this.cutBatch !== undefined) throw this.errorFor(this.cutBatch);
+  private textOf(value: unknown): string {
+    return toText(value, this.run.serializer);
   }
 
-  private appliesTo(task: unknown): task is unknown[] {
-    return this.run.tracker.replaysAll && !this.run.incremental && isBatch(task);
+  /**
+   * Returns the text by which each value is recognised. With `skipChangedTasks`, a value may differ from its stored copy,
+   * so that is the id that it would have as a batch of its own. But several values may give one id, as the lines of an
+   * order do, and then only the values themselves tell.
+   */
+  private textsOf(values: unknown[]): string[] {
+    const { plan, settings } = this.run;
+    const ids = plan.changedTask === 'keep' && tryOr(() => values.map((value) => `id ${settings.id?.([value])}`));
+    return ids && new Set(ids).size === values.length ? ids : values.map((value) => this.textOf(value));
   }
 
-  /** Several values may give the same id, as the lines of one order do, so the values themselves are compared. */
-  private isAmongStored(value: unknown, seq: number): boolean {
-    const textOf = (each: unknown): string => toText(each, this.run.serializer);
-    return tryOr(() => this.storedValues(seq).map(textOf).includes(textOf(value)), false);
-  }
-
-  private storedValues(seq: number): unknown[] {
+  private storedTexts(seq: number): string[] {
     const stored = decodeValue(this.run.journal.taskOf(seq) as string, this.run.serializer);
-    return Array.isArray(stored) ? stored : [];
-  }
-
-  private errorFor(id: unknown): Error {
-    return this.run.error(
-      `the values of the stored batch with the id ${describeValue(id)} are now grouped differently, so some would ` +
-        'count twice. To run changed batches again, set incremental (--incremental) and remove skipChangedTasks. To ' +
-        'start again, delete the journal',
-    );
+    return Array.isArray(stored) ? this.textsOf(stored) : [];
   }
 }

@@ -30,18 +30,15 @@ export class Leftovers {
   /** The passed ids that have no outcome. */
   private readonly passedUnfinished = new Set<string>();
   private hasPassedAll = false;
-  /** The failures that `retryNext` has yet to look at. Undefined after the last. */
-  private failures: Iterator<number, undefined> | undefined;
-  private readonly hasCredit: () => boolean;
+  private readonly waitToRetry: () => Steps;
 
-  /** @param hasCredit - whether the pool wants another task */
-  constructor(run: JournalRun, replay: Replay, filter: TaskFilter, hasCredit: () => boolean) {
+  /** @param waitToRetry - pauses until the pool wants another task */
+  constructor(run: JournalRun, replay: Replay, filter: TaskFilter, waitToRetry: () => Steps) {
     this.run = run;
     this.replay = replay;
     this.filter = filter;
-    this.hasCredit = hasCredit;
+    this.waitToRetry = waitToRetry;
     this.arrivals = run.journal.arrivals();
-    this.failures = run.earlier.seqs(FAILED | AWAITED);
   }
 
   /** Whether the child tasks of earlier runs, and their outcomes, have yet to be passed on. */
@@ -56,15 +53,6 @@ export class Leftovers {
   get areChildrenDue(): boolean {
     const { earlier, options, hasChildTasks } = this.run;
     return options.ordered && this.hasChildren && (!hasChildTasks || earlier.count(PENDING, CHILD | RETRIED) === 0);
-  }
-
-  /**
-   * A part does not send the task of a saved failure again, and may never end. So an unordered stream retries those
-   * failures as soon as a task has shown that its input is a part.
-   */
-  get areRetriesDue(): boolean {
-    const { ordered, outcomes } = this.run.options;
-    return this.filter.isInputPart && this.failures !== undefined && !!outcomes && !ordered;
   }
 
   /** Whether an outcome has yet to be replayed, or a failure to be retried. */
@@ -118,13 +106,6 @@ export class Leftovers {
       this.filter.restore(outcome);
       yield* this.replay.waitForConsumer();
     }
-  }
-
-  *retryNext(): Steps {
-    const seq = this.failures?.next().value;
-    if (seq === undefined) this.failures = undefined;
-    else yield* this.retry(seq);
-    yield;
   }
 
   /** Whether leftovers may belong before a task, because its source leaves out the tasks whose results are saved. */
@@ -192,7 +173,7 @@ export class Leftovers {
   private *retry(seq: number): Steps {
     const { run, filter } = this;
     if (!run.earlier.has(seq, AWAITED) || !filter.isRetried(seq)) return;
-    while (!this.hasCredit()) yield 'wait';
+    yield* this.waitToRetry();
     filter.retryStored(run.journal.outcome(seq) as OutcomeRow);
     yield;
   }

@@ -232,18 +232,33 @@ describe('before a pool with a journal', () => {
       await expect(resultsOf([withIds(1, 2), withIds(0, 1)], options)).rejects.toThrow('would count twice');
     });
 
+    it('refuses regrouped rows that have also changed', async () => {
+      const edited = [0, 1].map((id) => ({ id, seen: 1 }));
+      await expect(resultsOf([withIds(1, 2), edited], options)).rejects.toThrow('would count twice');
+    });
+
     it('keeps all results if the input ends within that batch', async () => {
       expect(await resultsOf([withIds(0, 1, 2, 3), withIds(0, 1, 2), []], options)).toEqual(Array(3).fill('0,1 2,3'));
     });
   });
 
   it.each([false, true])('takes no row for regrouped that only shares an id: skipChangedTasks %s', async (skips) => {
-    const lines = [0, 1, 1, 2].map((id, seen) => ({ id, seen }));
     const path = join(folder(), 'job.journal');
-    const options = { replay: 'results', skipChangedTasks: skips } as const;
-    const [first] = await resultsOf([lines], options, { ordered: true, path });
+    const journal = fileJournal<Row[]>(path, {
+      id: ([row]) => (row as Row).id,
+      replay: 'results',
+      skipChangedTasks: skips,
+    });
+    const sizes$ = pullFrom([0, 0, 1, 1, 2, 2].map((id, seen) => ({ id, seen }))).pipe(
+      batch({ count: 3 }),
+      solveWith(
+        inlineWorker((lines: Row[]) => lines.length),
+        { journal, ordered: true },
+      ),
+    );
+    await all(sizes$);
     sql(path, "DELETE FROM outcomes WHERE id = '0'");
-    expect(await resultsOf([lines], options, { ordered: true, path })).toEqual([first]);
+    expect(await all(sizes$)).toEqual([3, 3]);
   });
 
   it('refuses a replaced batch that comes again later, as a first run would', async () => {

@@ -1,6 +1,14 @@
 // What a run does with the outcomes and child tasks whose tasks its scheduler does not produce.
 import { join } from 'node:path';
-import { type SolveOptions, saveWith, solveWith, TooManyFailuresError, workerPool } from 'rearguard';
+import {
+  createPool,
+  PoolClosedError,
+  type SolveOptions,
+  saveWith,
+  solveWith,
+  TooManyFailuresError,
+  workerPool,
+} from 'rearguard';
 import { type FileJournalOptions, fileJournal, readJournal } from 'rearguard/journal';
 import { inlineWorker, type Solve } from 'rearguard/testing';
 import { NEVER, noop, Subject, startWith, take } from 'rxjs';
@@ -89,7 +97,9 @@ describe('a journal behind one that does not replay', () => {
     retryFailed?: FileJournalOptions['retryFailed'];
     /** The save of this row fails. */
     badRow?: number;
-    rows?: number[] | Subject<number>;
+    rows?: number[];
+    id?: (row: number) => number;
+    closeAfter?: number;
   }
 
   function newJob(replay: FileJournalOptions['replay'] = 'results') {
@@ -97,18 +107,23 @@ describe('a journal behind one that does not replay', () => {
     const home = folder();
     const path = join(home, 'second');
     /** Returns what a run has saved, and its error. */
-    async function run({ solve = echo, retryFailed, badRow, rows = ROWS, ...options }: Second = {}) {
+    async function run(second: Second = {}) {
+      const { solve = echo, id = echo, retryFailed, badRow, rows = ROWS, closeAfter, ...rest } = second;
+      const { concurrencyPerWorker = 8, queueCapacity, ...options } = rest;
+      const pool = createPool(inlineWorker(solve), { size: 1, concurrencyPerWorker, queueCapacity });
+      if (closeAfter) setTimeout(() => pool.close(), closeAfter);
       const saved: unknown[] = [];
       const first = fileJournal(join(home, 'first'), { id: String, replay: 'none' });
-      const journal = fileJournal(path, { id: String, replay, retryFailed });
+      const journal = fileJournal(path, { id, replay, retryFailed });
       const saved$ = workerPool({ scheduler: rows, worker: inlineWorker(echo), journal: first, ...ORDERED }).pipe(
-        solveWith(inlineWorker(solve), { journal, outcomes: true, size: 1, concurrencyPerWorker: 8, ...options }),
+        solveWith(pool, { journal, outcomes: true, ...options }),
         saveWith(({ task, result, error }) => {
           if (task === badRow) throw FULL;
           saved.push(error ? `${task} failed` : result);
         }),
       );
       await passUntil(saved$.forEach(noop).catch((error) => saved.push(error)));
+      await passUntil(pool.close());
       return saved;
     }
     return { run, summary: () => passUntil(readJournal(path).summary()) };
@@ -148,16 +163,36 @@ describe('a journal behind one that does not replay', () => {
     },
   );
 
-  it('retries saved failures although the input has not ended', async () => {
+  describe('with a failed task that is corrected', () => {
+    const BAD = 2.5;
+    const solve = (row: number) => (row === BAD ? Promise.reject(new Error('no integer')) : row);
+    const options = { solve, id: Math.floor, retryFailed: true };
+
+    it('runs that, and not its own copy', async () => {
+      const { run } = newJob();
+      await run({ ...options, rows: [0, 1, BAD] });
+      expect((await run({ ...options, rows: [0, 1, BAD, 3, 2] })).toSorted()).toEqual([0, 1, 2, 3]);
+    });
+
+    it('fails an ordered run in which that comes too late, and runs it in the next', async () => {
+      const { run } = newJob();
+      await run({ ...options, ordered: true, rows: [0, BAD] });
+      const corrected = { ...options, ordered: true, rows: [0, BAD, 3, 2] };
+      expect(String((await run(corrected)).at(-1))).toContain('came only after the journal had retried its own copy');
+      expect((await run(corrected)).toSorted()).toEqual([0, 2, 3]);
+    });
+  });
+
+  it('starts no more retries after a stop', async () => {
     const { run } = newJob('none');
-    await run({ solve: failsOnTwo });
-    const rows = new Subject<number>();
-    setTimeout(() => rows.next(6), 100);
-    const solve = (row: number) => {
-      if (row === 2) rows.complete();
-      return row;
-    };
-    expect(await run({ solve, rows, retryFailed: true })).toEqual([6, 2]);
+    await run({ solve: downFrom(0), ordered: true });
+    const options = { ordered: true, retryFailed: true, queueCapacity: 1, concurrencyPerWorker: 1 };
+    expect(await run({ ...options, solve: backwards, rows: [...ROWS, 6], closeAfter: 50 })).toEqual([
+      0,
+      1,
+      expect.any(PoolClosedError),
+    ]);
+    expect(await run({ ...options, rows: [...ROWS, 6] })).toEqual([2, 3, 4, 5, 6]);
   });
 
   it.each([false, true])('reads saved failures only as the pool has room for them: ordered %s', async (ordered) => {
