@@ -115,6 +115,13 @@ export const KNOWN_PLANS: Record<string, Sketch> = {
     options: { journal: { id: true, replay: 'results' }, key: true, outcomes: true },
     earlierRuns: [{ stop: { skip: 2 } }, { lacks: 1 }],
   },
+  'an unsaved batch was formed from a reversed input': {
+    pages: { 2: { fails: 'always' } },
+    input: ['2', '3', '0b', '1', '0'],
+    batch: { count: 4, time: 5 },
+    options: { journal: { id: true, replay: 'none' }, ordered: true, deadLetters: true },
+    earlierRuns: [{ stop: { afterMs: 0 } }, { isReversed: true }],
+  },
   'a failed task is removed': {
     options: { journal: { id: true, replay: 'results' }, deadLetters: true },
     input: ['0', '3'],
