@@ -63,6 +63,14 @@ export const KNOWN_PLANS: Record<string, Sketch> = {
     input: ['2', '1b'],
     earlierRuns: [{}, { stop: { how: 'drain', on: 'read' } }],
   },
+  'drain() comes while a journal without ids replays': {
+    input: ['0', '0', '1'],
+    source: 'fromDemand',
+    isInFunction: true,
+    options: { journal: { replay: 'none' }, processResult: true },
+    pool: { size: 1, queueCapacity: 2 },
+    earlierRuns: [{}, { stop: { how: 'drain' } }],
+  },
   'a retry regroups the rows of stored batches': {
     options: { journal: { id: true, replay: 'results', retryFailed: 'in every run' } },
     input: ['0', '2', '3b', '5b', '0b'],
