@@ -71,6 +71,14 @@ export const KNOWN_PLANS: Record<string, Sketch> = {
     pool: { size: 1, queueCapacity: 2 },
     earlierRuns: [{}, { stop: { how: 'drain' } }],
   },
+  'the removal of a failed task empties an incremental input': {
+    pages: { 1: { fails: 'always' } },
+    input: ['1', '0'],
+    options: { journal: { id: true, replay: 'results', incremental: true } },
+    earlierRuns: [{}, { lacks: 1 }, {}],
+    mend: { page: 1, how: 'removed', from: 1 },
+    endsOutage: true,
+  },
   'a retry regroups the rows of stored batches': {
     options: { journal: { id: true, replay: 'results', retryFailed: 'in every run' } },
     input: ['0', '2', '3b', '5b', '0b'],
