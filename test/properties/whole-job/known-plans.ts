@@ -79,6 +79,12 @@ export const KNOWN_PLANS: Record<string, Sketch> = {
     mend: { page: 1, how: 'removed', from: 1 },
     endsOutage: true,
   },
+  'a worker of a shared pool crashes while it stops, after an incremental run': {
+    input: ['0'],
+    api: 'solveWith(pool)',
+    options: { journal: { id: true, replay: 'none', incremental: true, force: true } },
+    earlierRuns: [{ stop: { afterMs: 5 }, crashes: [{ worker: 1, frame: 2, direction: 'to-worker', do: 'crash' }] }],
+  },
   'a retry regroups the rows of stored batches': {
     options: { journal: { id: true, replay: 'results', retryFailed: 'in every run' } },
     input: ['0', '2', '3b', '5b', '0b'],
