@@ -85,6 +85,13 @@ export const KNOWN_PLANS: Record<string, Sketch> = {
     options: { journal: { id: true, replay: 'none', incremental: true, force: true } },
     earlierRuns: [{ stop: { afterMs: 5 }, crashes: [{ worker: 1, frame: 2, direction: 'to-worker', do: 'crash' }] }],
   },
+  'drain() comes while a journal without ids reads a generator': {
+    input: ['0', '0'],
+    source: 'async generator',
+    isInFunction: true,
+    options: { journal: { replay: 'results' } },
+    earlierRuns: [{ stop: { how: 'drain' } }],
+  },
   'a retry regroups the rows of stored batches': {
     options: { journal: { id: true, replay: 'results', retryFailed: 'in every run' } },
     input: ['0', '2', '3b', '5b', '0b'],
