@@ -5,7 +5,7 @@ import { fileURLToPath } from 'node:url';
 import type { PoolOptions } from 'rearguard';
 import { describe, expect, it } from 'vitest';
 import { fixture } from '../../../support/pools.js';
-import { start, temporaryFolder } from '../../../support/programs.js';
+import { ROOT, start, temporaryFolder } from '../../../support/programs.js';
 
 interface Launch {
   /** The content of `node.config.json`. */
@@ -30,6 +30,130 @@ async function settingsOf({ config = {}, flags = [], env }: Launch, pools: reado
   expect(code, stderr).toBe(0);
   return JSON.parse(stdout);
 }
+
+/** Node 26.10 does not have the name `--config-file` yet. */
+const CONFIG = '--experimental-config-file';
+
+describe('the settings of --config-file', () => {
+  const loadsA = { nodeOptions: { require: './a.cjs' } };
+  const permission = { 'allow-fs-read': '*', 'allow-worker': true };
+  const nodeVersion = Number.parseInt(process.versions.node, 10);
+
+  it.each<[string, Launch, object]>([
+    ['the default file', { config: { nodeOptions: { 'trace-deprecation': true } } }, { tracesDeprecations: true }],
+    ['its other flag', { config: loadsA, flags: ['--experimental-default-config-file'] }, { loaded: 'a' }],
+    [
+      'the last of two files, in another folder',
+      { config: loadsA, flags: [`${CONFIG}=missing.json`, `${CONFIG}=sub/other.json`] },
+      { loaded: 'a' },
+    ],
+    ['a byte order mark', { config: `\uFEFF${JSON.stringify(loadsA)}` }, { loaded: 'a' }],
+    [
+      'a list, and a quoted path',
+      { config: { nodeOptions: { require: ['./a.cjs', '"./c d.cjs"'] } } },
+      { loaded: 'a,c d' },
+    ],
+    ['false', { config: { nodeOptions: { 'experimental-global-navigator': false } } }, { hasNavigator: false }],
+    [
+      'settings that a thread refuses',
+      { config: { nodeOptions: { title: 'app', 'zero-fill-buffers': false, require: './a.cjs' } } },
+      { loaded: 'a' },
+    ],
+    [
+      'a command line that overrides them',
+      {
+        config: { nodeOptions: { 'trace-deprecation': true, require: './a.cjs' } },
+        flags: ['--no-trace-deprecation', '-r', './b.cjs', CONFIG],
+      },
+      { tracesDeprecations: false, loaded: 'a,b' },
+    ],
+    [
+      'configs for several versions',
+      {
+        config: {
+          configs: [
+            { nodeVersion: 2, config: {} },
+            { nodeVersion, config: loadsA },
+            { nodeVersion, config: {} },
+          ],
+        },
+      },
+      { loaded: 'a' },
+    ],
+    [
+      'the namespace test',
+      { config: { test: { test: false, 'experimental-test-module-mocks': true } } },
+      { mocksModules: true },
+    ],
+    ['the namespace permission', { config: { permission } }, { mayWrite: false }],
+    [
+      'a relative permission',
+      { config: { permission: { ...permission, 'allow-fs-write': ['./out'] } }, env: { MOVE_TO: 'sub' } },
+      { mayWrite: true },
+    ],
+    ['permissions that are off', { config: { permission: { permission: false } } }, { mayWrite: 'anything' }],
+    [
+      'permissions in nodeOptions',
+      { config: { nodeOptions: { ...permission, permission: true } } },
+      { mayWrite: false },
+    ],
+    [
+      'permissions in nodeOptions that forbid reading an env file with NODE_OPTIONS',
+      {
+        config: {
+          nodeOptions: {
+            ...permission,
+            permission: true,
+            'allow-fs-read': [`"${join(ROOT, '*')}"`, 'node.config.json'],
+          },
+        },
+        flags: [CONFIG, '--env-file=options.env'],
+      },
+      { mayWrite: false },
+    ],
+    ['a relative path, after chdir', { config: loadsA, env: { MOVE_TO: 'sub' } }, { loaded: 'a' }],
+    [
+      'NODE_OPTIONS, which replaces only nodeOptions',
+      { config: { ...loadsA, permission }, env: { NODE_OPTIONS: '' } },
+      { loaded: '', mayWrite: false },
+    ],
+    [
+      'NODE_OPTIONS beside env files',
+      {
+        config: loadsA,
+        flags: [CONFIG, '--env-file=colour.env', '--env-file-if-exists=missing.env'],
+        env: { NODE_OPTIONS: '--no-warnings' },
+      },
+      { loaded: '' },
+    ],
+    [
+      'NODE_OPTIONS from an env file',
+      { config: loadsA, flags: [CONFIG, '--env-file', 'options.env'] },
+      { loaded: 'a' },
+    ],
+    [
+      'NODE_OPTIONS that the program sets',
+      { config: loadsA, env: { LATER_OPTIONS: '--no-warnings' } },
+      { loaded: 'a' },
+    ],
+  ])('are the same in the main thread and in threads, with %s', async (_, launch, expected) => {
+    const pools = [{}, { env: {} }];
+    const seen = await settingsOf({ flags: [CONFIG], ...launch }, pools);
+    expect(seen).toMatchObject([expected, expected, expected]);
+  });
+
+  it('reach a thread whose execArgv repeats the flag, and a process', async () => {
+    const pools: PoolOptions[] = [{ execArgv: ['-r', './b.cjs'] }, { isolation: 'process' }];
+    const seen = await settingsOf({ config: loadsA, flags: [CONFIG] }, pools);
+    expect(seen).toMatchObject([{ loaded: 'a' }, { loaded: 'a,b' }, { loaded: 'a' }]);
+  });
+
+  it('are inherited if the file may not be read, and a thread that cannot inherit them does not start', async () => {
+    const config = { permission: { ...permission, 'allow-fs-read': join(ROOT, '*') } };
+    const seen = await settingsOf({ config, flags: [CONFIG, '--env-file=colour.env'] }, [{}, { env: {} }]);
+    expect(seen).toMatchObject([{ mayWrite: false }, { mayWrite: false }, 'SpawnError ERR_ACCESS_DENIED']);
+  });
+});
 
 describe.each(['thread', 'process'] as const)('the permissions in NODE_OPTIONS, in a %s', (isolation) => {
   const NEEDED =
