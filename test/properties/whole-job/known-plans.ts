@@ -92,6 +92,12 @@ export const KNOWN_PLANS: Record<string, Sketch> = {
     options: { journal: { replay: 'results' } },
     earlierRuns: [{ stop: { how: 'drain' } }],
   },
+  'an ordered source pushes equal tasks before and after a stop': {
+    input: ['0', '1', '0'],
+    source: 'from',
+    options: { ordered: true },
+    earlierRuns: [{}, { stop: { how: 'drain', on: 'read', skip: 1 } }],
+  },
   'a retry regroups the rows of stored batches': {
     options: { journal: { id: true, replay: 'results', retryFailed: 'in every run' } },
     input: ['0', '2', '3b', '5b', '0b'],
