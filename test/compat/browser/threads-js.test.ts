@@ -15,3 +15,12 @@ test('a threads.js worker runs in a page, by its URL and by a factory', async ()
   };
   expect(await page.evaluate('globalThis.seen')).toEqual([expected, expected]);
 });
+
+test('a page that imports threads.js itself keeps its serializer, which the pool does not use', async () => {
+  const { url, page } = await serveSmallApp('own-threads-js');
+  await page.goto(url);
+  expect(await page.evaluate('globalThis.seen')).toEqual([
+    ['string', 4],
+    ['object', 6],
+  ]);
+});

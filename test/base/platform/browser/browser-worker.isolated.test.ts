@@ -21,7 +21,6 @@ vi.mock('threads/worker', () => ({
   expose(module: ExposedModule) {
     exposed = module;
   },
-  registerSerializer: () => undefined,
   Transfer: undefined,
 }));
 

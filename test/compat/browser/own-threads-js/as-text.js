@@ -1,0 +1,1 @@
+export const asText = { serialize: (value) => JSON.stringify(value), deserialize: (text) => JSON.parse(text) };
