@@ -18,6 +18,7 @@ test('each callback runs in the zone of its subscriber or caller', async () => {
     second: ['complete', 'next'],
     pipe: ['between', 'complete', 'mapAsync', 'next', 'pulled', 'scheduler'],
     run: ['onProgress', 'then'],
+    events: ['complete', 'next'],
     rejection: ['catch', 'retry'],
     loop: ['body'],
     crash: ['error'],

@@ -52,6 +52,7 @@ export async function callbacksByZone() {
       ),
     ),
     inZone('run', () => pool.run('report', { onProgress }).then(note('then'))),
+    inZone('events', () => observe(pool.runWithProgress$('report'))),
     inZone('rejection', () => pool.run('fail', { retry }).catch(note('catch'))),
     inZone('loop', async () => {
       for await (const _ of pullFrom([1, 2]).pipe(solveWith(pool))) note('body')();
