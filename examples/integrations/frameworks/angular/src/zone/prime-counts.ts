@@ -3,8 +3,8 @@ import { takeUntilDestroyed } from '@angular/core/rxjs-interop';
 import { solveWith, type WorkerOf } from 'rearguard';
 import { Subject } from 'rxjs';
 
-const worker: WorkerOf<typeof import('./primes.worker')> = () =>
-  new Worker(new URL('./primes.worker', import.meta.url));
+const worker: WorkerOf<typeof import('../list/primes.worker')> = () =>
+  new Worker(new URL('../list/primes.worker', import.meta.url));
 
 @Component({
   selector: 'app-root',
