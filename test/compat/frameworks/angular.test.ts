@@ -66,6 +66,9 @@ const PAUSE = `{
   };
 }`;
 
+/** The solver reports once in 1,000 lines, and so just before this pause. */
+const PAUSED_HALFWAY = Array<string>(2_000).fill('word').with(1_000, 'PAUSE').join('\n');
+
 /** Lets a test decide when workers start, and when they get past a line `PAUSE`, so that nothing depends on speed. */
 async function holdWorkers(page: Page) {
   const started = Promise.withResolvers<void>();
@@ -114,7 +117,7 @@ test("the guide's page builds without a warning, and shows progress, a failure, 
 
   for (const showsProgress of [false, true]) {
     await page.getByLabel('Show progress').setChecked(showsProgress);
-    await choose(page, 'one two\nPAUSE');
+    await choose(page, PAUSED_HALFWAY);
     await expectStatus(page, /^Counting$/);
     if (showsProgress) await expectProgress(page, 0.5);
     await expectAccessible(page);
@@ -132,10 +135,10 @@ test("the guide's page builds without a warning, and shows progress, a failure, 
     await expectStatus(page, /^0 words$/);
   }
 
-  await choose(page, 'one two\nPAUSE\nfour\nfive');
-  await expectProgress(page, 0.25);
+  await choose(page, PAUSED_HALFWAY);
+  await expectProgress(page, 0.5);
   resume();
-  await expectStatus(page, /^5 words$/);
+  await expectStatus(page, /^2000 words$/);
   expect(await cancel.count()).toBe(0);
   expect(errors).toEqual([]);
 });
