@@ -42,7 +42,7 @@ export function linksOf(text: string): string[] {
 /** A comment says what the block below it shows: `<!-- file: … -->` its text, `<!-- prints: … -->` what it prints. */
 const SHOWN = /^<!-- (file|prints): (\S+) -->\n\n?```\w*\n[\s\S]*?^```$/gm;
 /** Matches a code block, and captures the source file if the first line names one. */
-const CODE = /^```(?:ts|js|mjs|cjs|tsx|jsx|typescript|javascript)\n(?:\/\/ (\S+\.\w+)\n)?([\s\S]*?)\n?^```$/gm;
+const CODE = /^```(?:ts|js|mjs|cjs|tsx|jsx|typescript|javascript|jsonc)\n(?:\/\/ (\S+\.\w+)\n)?([\s\S]*?)\n?^```$/gm;
 
 /** The example files that a page shows. */
 export const shownIn = (text: string): string[] => [...text.matchAll(SHOWN)].map(([, , file]) => file as string);
