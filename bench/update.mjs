@@ -11,7 +11,7 @@ import { nameFilter, parse } from './support/options.mjs';
 import { tables } from './tables.mjs';
 
 const CALLS =
-  'start,serial,empty,short,long,one-core,contended,sparse,server,server-warm,busy,transfer,transfer-warm,observable,mapAsync';
+  'start,serial,empty,short,long,one-core,contended,sparse,server,server-warm,busy,http,transfer,transfer-warm,observable,mapAsync';
 const POOLS = 'rearguard,piscina,tinypool';
 const OPTIONS = {
   tables: { type: 'string' },

@@ -79,6 +79,11 @@ function startBusyProcesses(count) {
   }
 }
 
+async function startServer(pool) {
+  const { serveCalls } = await import('./http.mjs');
+  return serveCalls((id) => pool.run(task(id)), callers);
+}
+
 async function measureCalls() {
   if (load.core) execFileSync('taskset', ['--all-tasks', '--cpu-list', '--pid', load.core, String(process.pid)]);
   const pool = await startPool();
@@ -86,11 +91,14 @@ async function measureCalls() {
   await rollCall(SIZE, callsOn(pool));
   await settle();
   startBusyProcesses(load.busyProcesses ?? 0);
-  const callAll = (calls) => Promise.all(Array.from({ length: callers }, () => caller(pool, calls)));
+  const server = load.overHttp ? await startServer(pool) : undefined;
+  const callAll = (calls) =>
+    server?.request(calls * Number(scale)) ?? Promise.all(Array.from({ length: callers }, () => caller(pool, calls)));
   await callAll(warmUp);
   const readClocks = startClocks();
   await (values ? pipeline(pool) : callAll(callsPerCaller));
   const measured = readClocks();
+  await server?.close();
   await stopPool(pool);
   return measured;
 }

@@ -1,6 +1,6 @@
 // The loads. `task` makes the task of each call, and `transferList` names the buffers that it hands over.
 // With `warmUp`, each caller first makes that many calls, which are not timed. A load with `values`
-// is one of `pipelines.mjs`.
+// is one of `pipelines.mjs`. With `overHttp`, each caller is a connection of `http.mjs`.
 const contestant = (name) => ({ name, label: name, pool: name });
 const pools = ['rearguard', 'piscina', 'tinypool'].map(contestant);
 const contestants = [...pools, contestant('threads.js')];
@@ -41,6 +41,13 @@ export const LOADS = [
   { name: 'server', title: '8 concurrent callers, short tasks, the first 6,000', ...server, contestants },
   warm('server-warm', '8 concurrent callers, short tasks, warm', { ...server, warmUp: 2250 }),
   { name: 'busy', title: '64 concurrent callers', callers: 64, callsPerCaller: 400, contestants },
+  warm('http', 'An HTTP server with 32 connections and tasks of 0.1 ms, warm', {
+    overHttp: true,
+    callers: 32,
+    warmUp: 200,
+    callsPerCaller: 400,
+    task: (id) => ({ id, steps: 30_000 }),
+  }),
   { name: 'transfer', title: 'Transfer 1 MiB per call, the first 1,600', ...transfer },
   warm('transfer-warm', 'Transfer 1 MiB per call, warm', { ...transfer, warmUp: 800 }),
   { name: 'observable', title: '`run$` in `mergeMap`, 64 at a time', values: 25_000, contestants: pools },

@@ -81,6 +81,13 @@ export const JOBS = [
     input: () => repeated(1, sourceLines()),
   },
   {
+    name: 'short-jobs',
+    title: 'Jobs of 20 tasks of 0.05 ms, 8 at a time',
+    contestants: [REARGUARD, ...PEERS],
+    streams: { length: 20, concurrency: 8 },
+    input: () => repeated(50_000, [15_000]),
+  },
+  {
     name: 'lines',
     title: 'Filter batches of 1,000 lines',
     contestants: [REARGUARD, ...PEERS],
@@ -138,5 +145,12 @@ export const JOBS = [
     title: 'Chains of 100 child tasks (peers resubmit)',
     contestants: [REARGUARD, ...PEERS],
     input: () => ({ count: 1000, taskAt: (chain) => ({ chain, left: 100 }) }),
+  },
+  {
+    name: 'failures',
+    title: 'Tasks that all fail, with outcomes (no peer)',
+    contestants: [REARGUARD],
+    env: WITH_OUTCOMES.env,
+    input: () => repeated(10_000, ['bad input']),
   },
 ].map((job) => ({ contestants: [REARGUARD, ...PEERS, NO_POOL], ...job }));

@@ -1,5 +1,6 @@
 // The code that the workers of all contestants run. A worker imports only what its job needs.
 import { readFileSync } from 'node:fs';
+import { sumOfRoots } from '../support/sum-of-roots.mjs';
 
 const textOf = (file) => readFileSync(file, 'utf8');
 const wordsOf = (line) => line.match(/\w+/g) ?? [];
@@ -21,6 +22,7 @@ const SOLVERS = {
   },
   generator: () => wordsOf,
   streams: () => wordsOf,
+  'short-jobs': () => sumOfRoots,
   lines: () => (lines) => lines.filter((line) => line.includes('Night')),
   async hash() {
     const { createHash } = await import('node:crypto');
@@ -48,6 +50,9 @@ const SOLVERS = {
   chains:
     () =>
     ({ chain, left }) => ({ chain, left: left - 1 }),
+  failures: () => (message) => {
+    throw new RangeError(message);
+  },
 };
 
 /** The solver of this process's job. An environment variable names it, because every pool passes those on to its workers. */

@@ -4,6 +4,7 @@ export const WEIGHTS = {
   rows: ({ size, first }) => size.words + first.length,
   generator: (word) => word.length,
   streams: (words) => words.length,
+  'short-jobs': Math.round,
   lines: (lines) => lines.length,
   hash: (digest) => digest.charCodeAt(0),
   gzip: (bytes) => bytes.length,
@@ -14,4 +15,5 @@ export const WEIGHTS = {
   buffers: (bytes) => bytes[0] + bytes.length,
   texts: (text) => text.length + text.charCodeAt(0),
   chains: ({ chain, left }) => chain + left,
+  failures: (result) => Number(result === undefined),
 };

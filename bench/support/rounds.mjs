@@ -11,7 +11,7 @@ export async function runOnce(child, load, contestant, scale) {
   const args = [...process.execArgv, fileURLToPath(child), load.name, contestant.pool, String(scale)];
   const { stdout } = await promisify(execFile)(process.execPath, args, {
     cwd: ROOT,
-    env: { ...process.env, BENCH_LOAD: load.name, ...contestant.env },
+    env: { ...process.env, BENCH_LOAD: load.name, ...load.env, ...contestant.env },
     timeout: TIMEOUT_MS * Math.max(1, scale),
   }).catch(({ killed, stderr, code, signal }) => {
     throw new Error(killed ? 'it did not end in time' : `it ended with ${signal ?? `code ${code}`}. ${stderr}`);
