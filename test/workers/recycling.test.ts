@@ -512,6 +512,20 @@ describe('recycleWorkers', () => {
     expect(await ended).toMatchObject({ code: 0, stdout: 'recycled\n' });
   });
 
+  it('also waits for a worker that is added meanwhile', () =>
+    inVirtualTime(async () => {
+      // The third worker is the first successor, and the fourth is the added one.
+      let starts = 0;
+      const worker = inlineWorker(String, { setup: () => wait(++starts === 4 ? 5_000 : 100) });
+      await using pool = createPool(worker, { size: 2 });
+      await pool.waitUntilReady();
+      const restart = pool.recycleWorkers();
+      await wait(50);
+      pool.resize(3);
+      await restart;
+      expect(pool.status.workers.map(({ state }) => state)).toEqual(['idle', 'idle', 'idle']);
+    }));
+
   it('waits for a running task, even if the result of another task arrives twice', () =>
     inVirtualTime(async () => {
       const started: number[] = [];
@@ -527,6 +541,23 @@ describe('recycleWorkers', () => {
       await pool.close();
       expect(started).toEqual([1, 60_000]);
     }));
+});
+
+describe('recycle.maxTasks', () => {
+  // The first frame of a worker says that it is ready, and each later one holds a result.
+  it.each([2, 3, 4])('runs every task if frame %i of each worker arrives twice', (frame) =>
+    inVirtualTime(async () => {
+      const worker = inlineWorker(
+        (n: number) => n,
+        {},
+        { faults: [{ direction: 'from-worker', frame, do: 'duplicate' }] },
+      );
+      await using pool = createPool(worker, { size: 1, recycle: { maxTasks: 3 } });
+      const results: number[] = [];
+      for (let n = 0; n < 7; n++) results.push(await pool.run(n));
+      expect(results).toEqual([0, 1, 2, 3, 4, 5, 6]);
+    }),
+  );
 });
 
 describe('a thread in a native call', () => {
