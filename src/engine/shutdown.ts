@@ -32,7 +32,7 @@ import { warn } from '#platform';
 import { SERVER } from '#server';
 import { encodeReason } from '../base/protocol/errors.js';
 import type { EarlyEnd } from '../base/protocol/frames.js';
-import { PoolClosedError, TeardownError, UnhandledRejectionError } from '../errors.js';
+import { PoolClosedError, TeardownError, UnhandledRejectionError, withFramesOfCause } from '../errors.js';
 import { countTasks, describeLongest } from '../monitoring/status.js';
 import { CANCEL_GRACE_MS } from '../options/rules.js';
 import type { Phase } from '../pool-listener.js';
@@ -151,7 +151,11 @@ export class Shutdown {
   }
 
   recordTeardownError(id: WorkerId, problem: string, cause?: unknown): void {
-    this.defer(id, 'REARGUARD_TEARDOWN_FAILED', new TeardownError(`worker ${id} ${problem}`, { cause }));
+    this.defer(
+      id,
+      'REARGUARD_TEARDOWN_FAILED',
+      withFramesOfCause(new TeardownError(`worker ${id} ${problem}`, { cause })),
+    );
   }
 
   /** Records that a worker has crashed with an unhandled rejection or file error, with which no task has failed. */
@@ -159,7 +163,7 @@ export class Shutdown {
     const message =
       `worker ${id} had an unhandled rejection or file error (${describeThrown(cause)}), so a finished task may have ` +
       'left work undone: look for a missing await';
-    this.defer(id, 'REARGUARD_WORKER_CRASHED', new UnhandledRejectionError(message, { cause }));
+    this.defer(id, 'REARGUARD_WORKER_CRASHED', withFramesOfCause(new UnhandledRejectionError(message, { cause })));
   }
 
   /** Keeps the first error of a worker for the end of the pool. An open pool may never end, so it also warns. */

@@ -16,7 +16,7 @@ import { decodeError } from '../base/protocol/errors.js';
 import type { EncodedError, PartsRun, SchedulerNote, SerializerSample, UpFrame } from '../base/protocol/frames.js';
 import { canRead } from '../base/protocol/serializer-checks.js';
 import { decodeWith } from '../base/serialization/serializer.js';
-import { OptionError, SourceError } from '../errors.js';
+import { OptionError, SourceError, withFramesOfCause } from '../errors.js';
 import type { MemberState } from '../quorum/quorum.js';
 import { ArrayQueue } from '../utils/collections.js';
 import { type Link, type Loss, type OpenLink, warnOfStuckScheduler } from '../workers/link.js';
@@ -246,7 +246,9 @@ export class ThreadSource<T> implements Source {
     const hasThrownLate = loss?.cause !== undefined && this.outcome && !this.outcome.error && !this.releasing;
     if (!isLost) this.ended();
     if (isLost || hasThrownLate) {
-      const error = new SourceError(`the scheduler ${this.isolation} ${loss.reason}`, { cause: loss.cause });
+      const error = withFramesOfCause(
+        new SourceError(`the scheduler ${this.isolation} ${loss.reason}`, { cause: loss.cause }),
+      );
       if (this.ending === 'nothing') reportReleaseError(this.options.stage, error);
       else if (isLost || this.ending === 'end') this.ending = { error };
     }
