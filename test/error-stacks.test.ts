@@ -55,7 +55,7 @@ it('shows the line of a callback of mapAsync, in a dead letter', async () => {
 it('shows the line of a failure that a journal replays', async () => {
   const path = join(temporaryFolder(), 'job.db');
   const options = { scheduler: [1], worker, workerData: 'solver', size: 1, outcomes: true } as const;
-  const run = () => all(workerPool({ ...options, journal: fileJournal(path, { replay: 'results' }) }));
+  const run = () => all(workerPool({ ...options, journal: fileJournal(path, { id: String, replay: 'results' }) }));
   await run();
   const [replayed] = await run();
   expect(firstFrameOf(replayed?.error as Error)).toMatch(/usersLine .*throws-anywhere/);

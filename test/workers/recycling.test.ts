@@ -554,7 +554,11 @@ describe('recycle.maxTasks', () => {
       );
       await using pool = createPool(worker, { size: 1, recycle: { maxTasks: 3 } });
       const results: number[] = [];
-      for (let n = 0; n < 7; n++) results.push(await pool.run(n));
+      for (let n = 0; n < 7; n++) {
+        results.push(await pool.run(n));
+        // The copy arrives while the worker is idle.
+        await wait(1);
+      }
       expect(results).toEqual([0, 1, 2, 3, 4, 5, 6]);
     }),
   );
