@@ -10,11 +10,12 @@ import {
   type Pool,
   type PoolOptions,
   type Quorum,
+  solveWith,
   spreadArgs,
   type WorkerSource,
 } from 'rearguard';
 import { inlineWorker } from 'rearguard/testing';
-import { NEVER } from 'rxjs';
+import { interval, NEVER, take } from 'rxjs';
 import { afterEach, beforeEach, describe, expect, it, onTestFinished, vi } from 'vitest';
 import type { Recycle } from '../../src/options/types.js';
 import { read } from '../fixtures/shared-cells.mjs';
@@ -553,12 +554,8 @@ describe('recycle.maxTasks', () => {
         { faults: [{ direction: 'from-worker', frame, do: 'duplicate' }] },
       );
       await using pool = createPool(worker, { size: 1, recycle: { maxTasks: 3 } });
-      const results: number[] = [];
-      for (let n = 0; n < 7; n++) {
-        results.push(await pool.run(n));
-        // The copy arrives while the worker is idle.
-        await wait(1);
-      }
+      // The tasks come slowly, so that the copy arrives while the worker is idle.
+      const results = await all(interval(10).pipe(take(7), solveWith(pool)));
       expect(results).toEqual([0, 1, 2, 3, 4, 5, 6]);
     }),
   );
