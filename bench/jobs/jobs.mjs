@@ -148,8 +148,8 @@ export const JOBS = [
   },
   {
     name: 'failures',
-    title: 'Tasks that all fail, with outcomes (no peer)',
-    contestants: [REARGUARD],
+    title: 'Tasks that all fail, with `outcomes`',
+    contestants: [REARGUARD, ...PEERS],
     env: WITH_OUTCOMES.env,
     input: () => repeated(10_000, ['bad input']),
   },

@@ -14,8 +14,12 @@ export const piscinaLike = (Pool) => (size, options) => {
     ...options,
   });
   const width = size * pool.options.concurrentTasksPerWorker;
+  const result = (task) => pool.run(task);
+  // As with Rearguard's `outcomes`, a failed task has no result, and the job goes on.
+  const outcome = (task) => pool.run(task).catch(() => undefined);
+  const call = process.env.BENCH_OUTCOMES ? outcome : result;
   return {
-    run: (tasks, take) => runConcurrently((task) => pool.run(task), width, tasks, take, childOf),
+    run: (tasks, take) => runConcurrently(call, width, tasks, take, childOf),
     close: () => pool.destroy(),
   };
 };
