@@ -13,6 +13,7 @@ const journal = fileJournal('output/rebuild.journal', {
   id: (path: string) => path,
   incremental: true,
   replay: 'results',
+  force: process.argv.includes('--force'),
   allowShrink: process.argv.includes('--allow-shrink'),
 });
 const built$ = workerPool({
