@@ -264,7 +264,7 @@ describe.skipIf(process.platform === 'win32')('in a shell', () => {
 
   it('the copy of a journal has its finished tasks', async () => {
     const command = 'mkdir backup && cp job.journal* backup/';
-    expect(read('docs/upgrading.md')).toContain(command);
+    expect(read('CHANGELOG.md')).toContain(command);
     const path = newPath();
     await saved(workerPool({ scheduler: ['a'], worker, journal: fileJournal(path, { id, replay: 'none' }) }));
 
