@@ -1,9 +1,20 @@
 // The recipe "Rebuild only the changed files", run as a program.
-import { chmodSync, mkdirSync, readdirSync, readFileSync, rmSync, statSync, writeFileSync } from 'node:fs';
+import {
+  appendFileSync,
+  chmodSync,
+  mkdirSync,
+  readdirSync,
+  readFileSync,
+  rmSync,
+  statSync,
+  writeFileSync,
+} from 'node:fs';
 import { join } from 'node:path';
 import { gunzipSync } from 'node:zlib';
 import { expect, test } from 'vitest';
+import { projectWith } from '../support/linked-project.js';
 import { ROOT, start, temporaryFolder } from '../support/programs.js';
+import { read } from './pages.js';
 
 const FILES = { 'a.json': '1', 'b.json': '2', 'c.json': '3' };
 const written = (count: number) => ({ code: 0, stdout: `Files written: ${count}\n`, stderr: '' });
@@ -83,6 +94,23 @@ test('removes most outputs only with --allow-shrink', async () => {
 
   expect(await run('--allow-shrink')).toEqual(written(0));
   expect(outputs()).toEqual(FILES);
+});
+
+test('keeps its results after an edit of the worker only with --force', async () => {
+  const home = projectWith({
+    'rebuild.ts': read('examples/recipes/rebuild.ts'),
+    'rebuild.worker.ts': read('examples/recipes/rebuild.worker.ts'),
+  });
+  const run = (...args: string[]) => start('node', ['rebuild.ts', ...args], home).ended;
+  const editWorker = () => appendFileSync(join(home, 'rebuild.worker.ts'), '// A harmless edit.\n');
+  mkdirSync(join(home, 'input'));
+  writeFileSync(join(home, 'input/a.json'), '1');
+  expect(await run()).toEqual(written(1));
+
+  editWorker();
+  expect(await run('--force')).toEqual(written(0));
+  editWorker();
+  expect(await run()).toMatchObject({ code: 0, stderr: expect.stringContaining('REARGUARD_JOURNAL_EMPTIED') });
 });
 
 test('restores a deleted and a damaged output, and touches no other', async () => {
