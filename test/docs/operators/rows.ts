@@ -184,14 +184,24 @@ export const ROWS: readonly Row[] = [
   {
     pipes: [
       '(x$) => new Observable((out) => x$.subscribe({ next: (x) => out.next(x), complete: () => out.complete() })), concatMap(slow)',
-      'connect((x$) => x$.pipe(concatMap(slow)))',
-      'connect((x$) => merge(x$, x$)), concatMap(slow)',
-      'merge(a$, EMPTY).pipe(share(), concatMap(slow))',
-      'defer(() => a$).pipe(share(), concatMap(slow))',
     ],
     holds: 'a queue that Rearguard cannot see',
-    shown: ['`concatMap` with `connect`, after `new Observable`, or after a shared `merge` or `defer`', '`mapAsync`'],
-    instead: ['connect((x$) => x$.pipe(mapAsync(slow)))', 'defer(() => a$).pipe(share(), mapAsync(slow))'],
+    shown: ['`concatMap` after `new Observable`', '`mapAsync`'],
+    instead: [
+      '(x$) => new Observable((out) => x$.subscribe({ next: (x) => out.next(x), complete: () => out.complete() })), mapAsync(slow)',
+    ],
+  },
+  {
+    pipes: ['connect((x$) => x$.pipe(concatMap(slow)))', 'connect((x$) => merge(x$, x$)), concatMap(slow)'],
+    holds: 'a queue that Rearguard cannot see',
+    shown: ['`concatMap` inside or after `connect`', '`mapAsync`'],
+    instead: ['connect((x$) => x$.pipe(mapAsync(slow)))'],
+  },
+  {
+    pipes: ['merge(a$, EMPTY).pipe(share(), concatMap(slow))', 'defer(() => a$).pipe(share(), concatMap(slow))'],
+    holds: 'a queue that Rearguard cannot see',
+    shown: ['`concatMap` after a shared `merge` or `defer`', '`mapAsync`'],
+    instead: ['defer(() => a$).pipe(share(), mapAsync(slow))'],
   },
   {
     pipes: ['concatMap((x) => pullFrom([x])), share()'],
@@ -231,7 +241,7 @@ export const ROWS: readonly Row[] = [
   {
     pipes: ['groupBy((x) => x), mergeAll()'],
     holds: 'a group for each key',
-    shown: ['`groupBy` with ever new keys', 'its `duration` option'],
+    shown: ['`groupBy` with ever new keys', 'its `duration` option, unless you debounce in each group'],
     instead: ['groupBy((x) => x, { duration: take(1) }), mergeAll()'],
   },
   {
