@@ -68,6 +68,15 @@ it('shows the call of pool.run instead, because the cause has the line of the so
   expect((error.cause as Error).stack).toContain('usersLine');
 });
 
+it('shows the line that has thrown, and not those of a cause that was appended to the stack', async () => {
+  const worker = inlineWorker(function usersLine() {
+    const error = new Error('failed');
+    error.stack += '\nCaused by: Error: inner\n    at library (library.js:1:1)';
+    throw error;
+  });
+  expect(firstFrameOf(await errorOf(workerPool({ scheduler: [1], worker })))).toMatch(/usersLine .*error-stacks/);
+});
+
 it('keeps its own frames if the thrown value has none', async () => {
   const error = await errorOf(workerPool({ scheduler: [1], worker, workerData: 'text', size: 1 }));
   expect(firstFrameOf(error)).toMatch(/^ {4}at /);
