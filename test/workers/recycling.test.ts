@@ -513,18 +513,15 @@ describe('recycleWorkers', () => {
     expect(await ended).toMatchObject({ code: 0, stdout: 'recycled\n' });
   });
 
-  it('also waits for a worker that is added meanwhile', () =>
+  it('ends although `recycle` keeps replacing the new workers, so that one is always starting', () =>
     inVirtualTime(async () => {
-      // The third worker is the first successor, and the fourth is the added one.
+      // The first workers start at different speeds, so that the later ones never start together.
       let starts = 0;
-      const worker = inlineWorker(String, { setup: () => wait(++starts === 4 ? 5_000 : 100) });
-      await using pool = createPool(worker, { size: 2 });
-      await pool.waitUntilReady();
-      const restart = pool.recycleWorkers();
-      await wait(50);
-      pool.resize(3);
-      await restart;
-      expect(pool.status.workers.map(({ state }) => state)).toEqual(['idle', 'idle', 'idle']);
+      const worker = inlineWorker(String, { setup: () => wait(++starts <= 4 ? starts * 1_000 : 3_000) });
+      await using pool = createPool(worker, { size: 4, recycle: { maxAge: 1_000 } });
+      await wait(5_000);
+      const ended = pool.recycleWorkers().then(() => 'ended');
+      expect(await Promise.race([ended, wait(30_000).then(() => 'pending')])).toBe('ended');
     }));
 
   it('waits for a running task, even if the result of another task arrives twice', () =>
