@@ -27,7 +27,7 @@ interface Client {
 const CLIENTS: Client[] = [
   {
     name: 'terser-webpack-plugin',
-    pool: 'jest-worker',
+    pool: 'webpack',
     args: ['webpack.cjs'],
     expected: {
       code: 0,

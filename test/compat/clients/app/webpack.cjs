@@ -7,13 +7,15 @@ const comments = (_node, { value }) => {
   return value.startsWith('!');
 };
 
+const minimizer = { implementation: TerserPlugin.terserMinimize, options: { format: { comments } } };
+
 webpack(
   {
     mode: 'production',
     devtool: 'source-map',
     entry: { sum: './scripts/sum.js', greet: './scripts/greet.js' },
     output: { path: `${__dirname}/out` },
-    optimization: { minimizer: [new TerserPlugin({ parallel: 2, terserOptions: { format: { comments } } })] },
+    optimization: { minimizer: [new TerserPlugin({ parallel: 2, minimizer })] },
   },
   (error, stats) => console.log(error ?? stats.toString({ all: false, assets: true, errors: true, warnings: true })),
 );
