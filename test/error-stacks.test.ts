@@ -1,6 +1,7 @@
 // The stack of an error begins with the line of the user's code that caused it.
 
 import { join } from 'node:path';
+import { inspect } from 'node:util';
 import { createPool, mapAsync, pullFrom, workerPool } from 'rearguard';
 import { fileJournal } from 'rearguard/journal';
 import { inlineWorker } from 'rearguard/testing';
@@ -75,6 +76,15 @@ it('shows the line that has thrown, and not those of a cause that was appended t
     throw error;
   });
   expect(firstFrameOf(await errorOf(workerPool({ scheduler: [1], worker })))).toMatch(/usersLine .*error-stacks/);
+});
+
+it('lets the stack be logged, cloned and replaced, like that of any error', async () => {
+  const error = await errorOf(workerPool({ scheduler: [1], worker: inlineWorker(usersLine) }));
+  expect(inspect(error).split('\n')[1]).toContain('usersLine');
+  expect(structuredClone(error).stack).toBe(error.stack);
+  expect(Object.keys(error)).not.toContain('stack');
+  error.stack = 'replaced';
+  expect(error.stack).toBe('replaced');
 });
 
 it('keeps its own frames if the thrown value has none', async () => {
