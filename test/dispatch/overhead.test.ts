@@ -1,13 +1,14 @@
 // What a shape of job costs, in frames and in visits of a round.
 import { createPool, type Pool, pullFrom, solveWith, withPayload } from 'rearguard';
 import { inlineWorker } from 'rearguard/testing';
+import { mergeMap, range } from 'rxjs';
 import { afterEach, describe, expect, it, onTestFinished, vi } from 'vitest';
 import { Dispatcher } from '../../src/dispatch/dispatcher.js';
 import { FlowControl } from '../../src/dispatch/flow-control.js';
 import { TaskCost } from '../../src/dispatch/task-cost.js';
 import { PoolWorker } from '../../src/workers/pool-worker.js';
 import { inVirtualTime, wait } from '../support/fake-time.js';
-import { all, typedFixture } from '../support/pools.js';
+import { all, anyWorker, fixture, typedFixture } from '../support/pools.js';
 import { useBatchesOf, useByteLimits } from '../support/stream-tuning.js';
 
 afterEach(() => void vi.restoreAllMocks());
@@ -112,6 +113,27 @@ describe('behind a consumer that is slower than the workers', () => {
     expect(Math.min(...sizes)).toBeGreaterThanOrEqual(fewest);
     expect(Math.max(...sizes)).toBeLessThanOrEqual(most);
   });
+});
+
+it('short jobs that keep the workers busy together need about one message each', () =>
+  inVirtualTime(async () => {
+    reportTaskMs(0.05);
+    await using pool = createPool(inlineWorker(String), { size: 2 });
+    await solve(pool, Array(200).fill(0));
+    const sent = recordFrames();
+    const jobs = 200;
+    const job$ = pullFrom(Array<number>(20).fill(0)).pipe(solveWith(pool));
+    expect(await all(range(jobs).pipe(mergeMap(() => job$, 8)))).toHaveLength(20 * jobs);
+    expect(sent.batchSizes().length).toBeLessThan(1.5 * jobs);
+  }));
+
+it('tasks that take long to read, and no time to solve, are not batched', async () => {
+  const execArgv = ['--import', fixture('dispatch/reading-clock.mjs').href];
+  await using pool = createPool(anyWorker, { size: 1, execArgv });
+  const sent = recordFrames();
+  const task = { do: 'echo', value: 1, takes20Ms: Array(2_000).fill(1n) };
+  expect(await all(pullFrom(Array(20).fill(task)).pipe(solveWith(pool)))).toHaveLength(20);
+  expect(sent.batchSizes()).toEqual(Array(20).fill(1));
 });
 
 describe('after a stream of tiny tasks', () => {
