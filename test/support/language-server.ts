@@ -2,7 +2,7 @@
 import { spawn } from 'node:child_process';
 import { once } from 'node:events';
 import { join } from 'node:path';
-import { ROOT } from '../support/programs.js';
+import { ROOT } from './programs.js';
 
 interface Message {
   readonly id?: number | string;
