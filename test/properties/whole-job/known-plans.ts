@@ -193,6 +193,13 @@ export const KNOWN_PLANS: Record<string, Sketch> = {
     options: { journal: { id: true, replay: 'none' }, ordered: true, deadLetters: true },
     earlierRuns: [{ stop: { afterMs: 0 } }, { isReversed: true }],
   },
+  "a broker's stored batch was formed from a reversed input": {
+    pages: { 2: { fails: 'always' } },
+    input: ['2', '0', '0b', '3'],
+    batch: { count: 3 },
+    options: { journal: { id: true, replay: 'results', duplicateIds: 'redelivered' }, ordered: true, outcomes: true },
+    earlierRuns: [{ isReversed: true }, {}],
+  },
   'a failed task is removed': {
     options: { journal: { id: true, replay: 'results' }, deadLetters: true },
     input: ['0', '3'],
