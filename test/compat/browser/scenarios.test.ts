@@ -276,7 +276,8 @@ describe.each(variants)('$browser, from $name', (variant) => {
     const others = [...Array(200).keys()].filter((n) => n !== 150);
     expect(await run('terminatedInBatch')).toEqual({
       done: others,
-      counts: [1, ...others.map(() => 1)],
+      // On a busy machine, the results of earlier tasks can still be on their way at the termination. Those run again.
+      counts: [...Array(150).fill(expect.toBeOneOf([1, 2])), ...Array(50).fill(1)],
       failures: [expect.objectContaining({ name: 'TaskTimeoutError' })],
     });
   });
