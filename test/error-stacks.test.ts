@@ -80,8 +80,8 @@ it('shows the line that has thrown, and not those of a cause that was appended t
 
 it('lets the stack be logged, cloned and replaced, like that of any error', async () => {
   const error = await errorOf(workerPool({ scheduler: [1], worker: inlineWorker(usersLine) }));
-  expect(inspect(error).split('\n')[1]).toContain('usersLine');
   expect(structuredClone(error).stack).toBe(error.stack);
+  expect(inspect(error).split('\n')[1]).toContain('usersLine');
   expect(Object.keys(error)).not.toContain('stack');
   error.stack = 'replaced';
   expect(error.stack).toBe('replaced');
